@@ -492,9 +492,9 @@ $(OUT)/pgbatonctl: $(OUT)/cli/main.o $(OUT)/revision.o $(OUT)/libcli.a $(OUT)/li
 
 # There are very many of these, and gold links one in a third of the time.
 $(OUT)/tests/unit/%: $(OUT)/tests/unit/%.o $(OUT)/libtest.a $(LIBS)
-	$(call say,LD) $(CC) $(ALL_LDFLAGS) $(TEST_LINKER) -u test_only -o $@ $^ $(PKG_LIBS) $(TEST_LIBS) -lm
+	$(call say,LD) $(CC) $(ALL_LDFLAGS) $(TEST_LINKER) -o $@ $^ $(PKG_LIBS) $(TEST_LIBS) -lm
 $(OUT)/tests/io/%: $(OUT)/tests/io/%.o $(OUT)/libtest.a $(LIBS)
-	$(call say,LD) $(CC) $(ALL_LDFLAGS) $(TEST_LINKER) -u test_only -o $@ $^ $(PKG_LIBS) $(TEST_LIBS) -lm
+	$(call say,LD) $(CC) $(ALL_LDFLAGS) $(TEST_LINKER) -o $@ $^ $(PKG_LIBS) $(TEST_LIBS) -lm
 
 # Only MODE=fuzz has libFuzzer. In the other builds a target can only replay saved inputs.
 ifeq ($(MODE),fuzz)

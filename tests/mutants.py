@@ -33,6 +33,7 @@ TREE = ROOT / "build/mutants/tree"
 LOGS = ROOT / "build/mutants/logs"
 RESULTS = ROOT / "build/mutants/results.tsv"
 NEW_RUN = "A whole run begins.\n"
+UNIT_TEST = re.compile(r"^TEST(?:_WITH)?\(\s*(\w+)", re.MULTILINE)
 
 PROGRAMS = ["pgbaton", "pgbaton-guard", "pgbatonctl"]
 # Optimizing pays only for the code in which the tests spend their time.
@@ -71,7 +72,8 @@ class Test(NamedTuple):
         if self.level in ("sim", "years"):
             return self.name.isdigit()
         pattern = f"*/{self.name}" if self.level == "e2e" else f"{self.name}.c"
-        return any(self.level != "unit" or f"void {self.part}" in path.read_text()
+        return any(self.level != "unit" or not self.part
+                   or self.part in UNIT_TEST.findall(path.read_text())
                    for path in ROOT.glob(f"tests/{self.level}/{pattern}"))
 
     def programs(self) -> list[str]:
@@ -252,10 +254,10 @@ def words_of(text: str) -> set[str]:
 
 def unit_tests() -> dict[Test, tuple[set[str], set[str]]]:
     """Each test of each unit program, with the words of its name and those of its code."""
-    return {Test("unit", path.stem, found[1]): (words_of(path.stem + found[0]), words_of(code))
+    return {Test("unit", path.stem, found[1]): (words_of(f"{path.stem} {found[1]}"), words_of(code))
             for path in sorted(TREE.glob("tests/unit/test_*.c"))
             for code in path.read_text().split("\n}\n")
-            if (found := re.search(r"^static void (test_\w+)\(", code, re.MULTILINE))}
+            if (found := UNIT_TEST.search(code))}
 
 
 class Search:

@@ -29,7 +29,7 @@ static bool allows(const char *text)
     return allow_contains(&allow, &address);
 }
 
-static void test_networks_and_addresses_are_read(void **state)
+TEST(test_networks_and_addresses_are_read)
 {
     static const struct {
         const char *text;
@@ -53,7 +53,6 @@ static void test_networks_and_addresses_are_read(void **state)
         {"10.0.0.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1.1", -1 },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct auth_net net = {.prefix_bits = 200};
 
@@ -64,7 +63,7 @@ static void test_networks_and_addresses_are_read(void **state)
     }
 }
 
-static void test_an_ipv4_caller_is_the_same_over_either_protocol(void **state)
+TEST(test_an_ipv4_caller_is_the_same_over_either_protocol)
 {
     struct sockaddr_in v4 = {.sin_family = AF_INET};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
@@ -72,7 +71,6 @@ static void test_an_ipv4_caller_is_the_same_over_either_protocol(void **state)
     struct ip a;
     struct ip b;
 
-    (void)state;
     assert_int_equal(inet_pton(AF_INET, "10.1.2.3", &v4.sin_addr), 1);
     assert_int_equal(inet_pton(AF_INET6, "::ffff:10.1.2.3", &v6.sin6_addr), 1);
     assert_true(ip_of_socket_address(&v4, &a));
@@ -92,17 +90,15 @@ static void allow_list(const char *first, const char *second)
     node.conf.restapi.allowlist = list;
 }
 
-static void test_without_a_list_everybody_is_allowed(void **state)
+TEST(test_without_a_list_everybody_is_allowed)
 {
-    (void)state;
     assert_true(allow_set(&allow, &node.conf.restapi, &node.view));
     assert_false(allow.active);
     assert_true(allows("192.0.2.1"));
 }
 
-static void test_who_is_on_the_list_is_allowed(void **state)
+TEST(test_who_is_on_the_list_is_allowed)
 {
-    (void)state;
     allow_list("10.0.0.0/24", "fd00::/16");
     assert_true(allow_set(&allow, &node.conf.restapi, &node.view));
     assert_true(allows("10.0.0.7"));
@@ -112,9 +108,8 @@ static void test_who_is_on_the_list_is_allowed(void **state)
     assert_false(allows("::1"));
 }
 
-static void test_members_are_allowed_if_the_settings_say_so(void **state)
+TEST(test_members_are_allowed_if_the_settings_say_so)
 {
-    (void)state;
     node.conf.restapi.allowlist_include_members = true;
     assert_true(allow_set(&allow, &node.conf.restapi, &node.view));
     assert_true(allows("10.0.0.3"));
@@ -125,11 +120,10 @@ static void test_members_are_allowed_if_the_settings_say_so(void **state)
     assert_true(allows("192.0.2.1"));
 }
 
-static void test_a_host_allows_nobody_before_it_was_found(void **state)
+TEST(test_a_host_allows_nobody_before_it_was_found)
 {
     struct hosts_found found;
 
-    (void)state;
     allow_list("db-admin.example", NULL);
     assert_true(allow_set(&allow, &node.conf.restapi, &node.view));
     assert_int_equal(allow.host_count, 1);
@@ -144,12 +138,11 @@ static void test_a_host_allows_nobody_before_it_was_found(void **state)
     assert_false(allows("127.0.0.1"));
 }
 
-static void test_too_many_entries_are_told(void **state)
+TEST(test_too_many_entries_are_told)
 {
     static char memory[32768];
     struct node *list;
 
-    (void)state;
     tree_init(&node.tree, memory, sizeof memory);
     list = tree_list(&node.tree);
     for (uint32_t i = 0; i <= ALLOW_HOSTS_MAX; i++) {
@@ -166,27 +159,10 @@ static void test_too_many_entries_are_told(void **state)
     assert_int_equal(allow.host_count, ALLOW_HOSTS_MAX);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     api_node_init(&node);
     memset(&allow, 0, sizeof allow);
-    return 0;
 }
 
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_networks_and_addresses_are_read),
-        TEST(test_an_ipv4_caller_is_the_same_over_either_protocol),
-        TEST(test_without_a_list_everybody_is_allowed),
-        TEST(test_who_is_on_the_list_is_allowed),
-        TEST(test_members_are_allowed_if_the_settings_say_so),
-        TEST(test_a_host_allows_nobody_before_it_was_found),
-        TEST(test_too_many_entries_are_told),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+AROUND_EACH_TEST(set_up, NULL);

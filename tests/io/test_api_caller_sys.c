@@ -7,11 +7,12 @@
 #include "api/caller_sys.h"
 
 /* A machine without any address, whatever that of the test has. */
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
-    return unshare(CLONE_NEWNET);
+    assert_int_equal(unshare(CLONE_NEWNET), 0);
 }
+
+AROUND_ALL_TESTS(set_up, NULL);
 
 static struct ip address_of(const char *text)
 {
@@ -31,7 +32,7 @@ static struct caller make_caller(const char *from, const char *to, const char *h
     };
 }
 
-static void test_only_this_machine_is_local(void **state)
+TEST(test_only_this_machine_is_local)
 {
     static const struct {
         const char *from;
@@ -53,7 +54,6 @@ static void test_only_this_machine_is_local(void **state)
         {"0.0.0.0",          "10.0.0.1",        false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct caller caller = make_caller(cases[i].from, cases[i].to, NULL);
 
@@ -61,17 +61,16 @@ static void test_only_this_machine_is_local(void **state)
     }
 }
 
-static void test_a_call_from_another_address_of_this_machine_is_local(void **state)
+TEST(test_a_call_from_another_address_of_this_machine_is_local)
 {
     const struct caller caller = make_caller("10.9.8.1", "10.9.8.2", "10.9.8.2:8008");
 
-    (void)state;
     assert_false(caller_is_local(&caller, "n1.example"));
     assert_int_equal(system("ip address add 10.9.8.1/24 dev lo"), 0);
     assert_true(caller_is_local(&caller, "n1.example"));
 }
 
-static void test_a_call_under_a_strange_name_is_not_local(void **state)
+TEST(test_a_call_under_a_strange_name_is_not_local)
 {
     static const struct {
         const char *host;
@@ -93,7 +92,6 @@ static void test_a_call_under_a_strange_name_is_not_local(void **state)
         {":8008",                  false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct caller caller = make_caller("127.0.0.1", "10.0.0.1", cases[i].host);
 
@@ -103,16 +101,15 @@ static void test_a_call_under_a_strange_name_is_not_local(void **state)
     }
 }
 
-static void test_a_call_through_a_proxy_is_not_local(void **state)
+TEST(test_a_call_through_a_proxy_is_not_local)
 {
     struct caller caller = make_caller("127.0.0.1", "127.0.0.1", "localhost:8008");
 
-    (void)state;
     caller.forwarded = true;
     assert_false(caller_is_local(&caller, "n1.example"));
 }
 
-static void test_browsers_say_for_whom_they_call(void **state)
+TEST(test_browsers_say_for_whom_they_call)
 {
     static const struct {
         const char *origin;
@@ -133,7 +130,6 @@ static void test_browsers_say_for_whom_they_call(void **state)
         {NULL,                      "cross-site",  AUTH_PAGE_FOREIGN},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct caller caller = make_caller("127.0.0.1", "127.0.0.1", "n1:8008");
 
@@ -141,17 +137,4 @@ static void test_browsers_say_for_whom_they_call(void **state)
         caller.fetch_site = cases[i].site;
         assert_int_equal(caller_page(&caller), cases[i].want);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_this_machine_is_local),
-        cmocka_unit_test(test_a_call_from_another_address_of_this_machine_is_local),
-        cmocka_unit_test(test_a_call_under_a_strange_name_is_not_local),
-        cmocka_unit_test(test_a_call_through_a_proxy_is_not_local),
-        cmocka_unit_test(test_browsers_say_for_whom_they_call),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, NULL);
 }

@@ -12,22 +12,20 @@ static struct api *api;
 static struct api_answer answer;
 static struct api_action action;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     api_node_init(&node);
     api = api_create(&api_node_ops, &node, &node.conf);
     answer = (struct api_answer){0};
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     free(answer.body);
     api_destroy(api);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* `body` NULL: none is sent. */
 static void call_if(const char *method, const char *path, const char *body, const char *if_match)
@@ -76,11 +74,10 @@ static void expect_asks(enum command_kind kind)
 
 /* Reading. */
 
-static void test_views_are_json(void **state)
+TEST(test_views_are_json)
 {
     static const char *const paths[] = {"/patroni", "/cluster", "/history", "/state", "/config"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         call("GET", paths[i], NULL);
         assert_int_equal(answer.code, 200);
@@ -93,9 +90,8 @@ static void test_views_are_json(void **state)
     assert_string_equal(answer.type, "text/plain");
 }
 
-static void test_the_configuration_is_shown_with_its_version(void **state)
+TEST(test_the_configuration_is_shown_with_its_version)
 {
-    (void)state;
     call("GET", "/config", NULL);
     expect(200, node.cluster.config);
     assert_string_equal(answer.etag, "\"1\"");
@@ -104,9 +100,8 @@ static void test_the_configuration_is_shown_with_its_version(void **state)
     expect_code(502);
 }
 
-static void test_failsafe_lists_members_while_the_mode_is_on(void **state)
+TEST(test_failsafe_lists_members_while_the_mode_is_on)
 {
-    (void)state;
     call("GET", "/failsafe", NULL);
     expect_code(502);
     api_node_set_config(&node, "{\"failsafe_mode\": \"on\"}");
@@ -119,7 +114,7 @@ static void test_failsafe_lists_members_while_the_mode_is_on(void **state)
 }
 
 /* The newest ones are kept; the ones of the fake node are 2 -> 3 and 3 -> 4. */
-static void test_the_history_is_as_long_as_the_settings_say(void **state)
+TEST(test_the_history_is_as_long_as_the_settings_say)
 {
     static const struct {
         const char *config;
@@ -132,7 +127,6 @@ static void test_the_history_is_as_long_as_the_settings_say(void **state)
     };
     struct cluster *cluster = &node.cluster;
 
-    (void)state;
     cluster->history[2] = cluster->history[1];
     cluster->history[2].start.timeline = 3;
     cluster->history[2].served_at.timeline = 4;
@@ -145,9 +139,8 @@ static void test_the_history_is_as_long_as_the_settings_say(void **state)
     }
 }
 
-static void test_what_nobody_knows_is_501(void **state)
+TEST(test_what_nobody_knows_is_501)
 {
-    (void)state;
     call("POST", "/", "{}");
     expect_code(501);
     call("DELETE", "/failover", NULL);
@@ -156,11 +149,10 @@ static void test_what_nobody_knows_is_501(void **state)
     expect(501, "this method is not supported for this path; use GET, PATCH, PUT");
 }
 
-static void test_tags_of_a_node_are_compared(void **state)
+TEST(test_tags_of_a_node_are_compared)
 {
     struct health_query query;
 
-    (void)state;
     node.health.tags = "{\"dc\": \"east\", \"ssd\": true, \"n\": 5}";
     health_query_init(&query, "/health");
     health_query_add(&query, "tag_dc", "east");
@@ -175,7 +167,7 @@ static void test_tags_of_a_node_are_compared(void **state)
 
 /* For another member. */
 
-static void test_a_call_for_a_member_is_sent_to_it(void **state)
+TEST(test_a_call_for_a_member_is_sent_to_it)
 {
     static const struct {
         const char *method;
@@ -188,7 +180,6 @@ static void test_a_call_for_a_member_is_sent_to_it(void **state)
         {"POST",   "/members/n2/reinitialize", "\"method\":\"POST\",\"path\":\"/reinitialize\""},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         call(cases[i].method, cases[i].path, NULL);
         assert_int_equal(action.kind, API_ACTION_SEND);
@@ -199,7 +190,7 @@ static void test_a_call_for_a_member_is_sent_to_it(void **state)
     }
 }
 
-static void test_what_is_for_no_member_is_not_sent(void **state)
+TEST(test_what_is_for_no_member_is_not_sent)
 {
     static const char *const paths[] = {
         "/members",
@@ -213,7 +204,6 @@ static void test_what_is_for_no_member_is_not_sent(void **state)
         "/members/n2/members",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         call("POST", paths[i], "{\"ttl\": 3}");
         expect_code(404);
@@ -224,7 +214,7 @@ static void test_what_is_for_no_member_is_not_sent(void **state)
 
 /* Bodies. */
 
-static void test_a_body_is_an_object_or_is_refused(void **state)
+TEST(test_a_body_is_an_object_or_is_refused)
 {
     static const struct {
         const char *body;
@@ -246,7 +236,6 @@ static void test_a_body_is_an_object_or_is_refused(void **state)
         {"PUT",   "/config"    }
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         for (size_t j = 0; j < ARRAY_SIZE(paths); j++) {
             call(paths[j][0], paths[j][1], cases[i].body);
@@ -261,9 +250,8 @@ static void test_a_body_is_an_object_or_is_refused(void **state)
 
 /* Changes of primary. */
 
-static void test_a_caller_may_allow_another_sort_order(void **state)
+TEST(test_a_caller_may_allow_another_sort_order)
 {
-    (void)state;
     node.sorts_differently = true;
     call("POST", "/switchover", "{\"leader\": \"n1\"}");
     expect_code(412);
@@ -273,9 +261,8 @@ static void test_a_caller_may_allow_another_sort_order(void **state)
     expect_asks(COMMAND_REQUEST_SET);
 }
 
-static void test_a_switchover_is_checked_and_then_asked_for(void **state)
+TEST(test_a_switchover_is_checked_and_then_asked_for)
 {
-    (void)state;
     call("POST", "/switchover", "{\"leader\": \"n1\", \"candidate\": \"n2\", \"site\": \"dc2\"}");
     expect_asks(COMMAND_REQUEST_SET);
     assert_int_equal(node.checked_kind, CLUSTER_REQUEST_SWITCHOVER);
@@ -292,9 +279,8 @@ static void test_a_switchover_is_checked_and_then_asked_for(void **state)
     assert_true(node.asked_id == answer.wait_id);
 }
 
-static void test_a_failover_is_one_and_no_switchover(void **state)
+TEST(test_a_failover_is_one_and_no_switchover)
 {
-    (void)state;
     call("POST", "/failover", "{\"candidate\": \"n2\"}");
     expect_asks(COMMAND_REQUEST_SET);
     assert_int_equal(node.checked_kind, CLUSTER_REQUEST_FAILOVER);
@@ -304,9 +290,8 @@ static void test_a_failover_is_one_and_no_switchover(void **state)
     assert_int_equal(node.checked_kind, CLUSTER_REQUEST_SWITCHOVER);
 }
 
-static void test_a_switchover_may_be_scheduled(void **state)
+TEST(test_a_switchover_may_be_scheduled)
 {
-    (void)state;
     call(
         "POST", "/switchover",
         "{\"leader\": \"n1\", \"scheduled_at\": \"2026-08-01T03:00:00+00:00\"}");
@@ -317,29 +302,26 @@ static void test_a_switchover_may_be_scheduled(void **state)
     expect_code(422);
 }
 
-static void test_what_the_check_refuses_is_not_asked_for(void **state)
+TEST(test_what_the_check_refuses_is_not_asked_for)
 {
-    (void)state;
     node.check_code = 412;
     node.check_text = "leader name does not match";
     call("POST", "/switchover", "{\"leader\": \"n2\"}");
     expect(412, "leader name does not match");
 }
 
-static void test_two_requests_have_two_names(void **state)
+TEST(test_two_requests_have_two_names)
 {
     uint64_t first;
 
-    (void)state;
     call("POST", "/switchover", "{\"leader\": \"n1\"}");
     first = answer.wait_id;
     call("POST", "/switchover", "{\"leader\": \"n1\"}");
     assert_true(answer.wait_id != first);
 }
 
-static void test_only_a_scheduled_switchover_can_be_deleted(void **state)
+TEST(test_only_a_scheduled_switchover_can_be_deleted)
 {
-    (void)state;
     call("DELETE", "/switchover", NULL);
     expect_code(404);
     node.cluster.request =
@@ -355,9 +337,8 @@ static void test_only_a_scheduled_switchover_can_be_deleted(void **state)
     assert_true(answer.wait_id != 77);
 }
 
-static void test_a_member_is_removed_by_its_name(void **state)
+TEST(test_a_member_is_removed_by_its_name)
 {
-    (void)state;
     call("DELETE", "/members/n9", NULL);
     expect_code(404);
     call("DELETE", "/members/", NULL);
@@ -368,9 +349,8 @@ static void test_a_member_is_removed_by_its_name(void **state)
     assert_true(action.command.id == answer.wait_id);
 }
 
-static void test_a_node_that_was_removed_sends_people_to_another_one(void **state)
+TEST(test_a_node_that_was_removed_sends_people_to_another_one)
 {
-    (void)state;
     node.raft.left_out = true;
     call("GET", "/cluster", NULL);
     expect_code(503);
@@ -383,9 +363,8 @@ static void test_a_node_that_was_removed_sends_people_to_another_one(void **stat
     expect_code(503);
 }
 
-static void test_a_recovery_is_for_the_node_that_is_asked(void **state)
+TEST(test_a_recovery_is_for_the_node_that_is_asked)
 {
-    (void)state;
     call("POST", "/recover", NULL);
     assert_int_equal(action.kind, API_ACTION_ASK);
     assert_int_equal(action.command.kind, COMMAND_RECOVERED);
@@ -395,9 +374,8 @@ static void test_a_recovery_is_for_the_node_that_is_asked(void **state)
     assert_false(action.command.may_discard);
 }
 
-static void test_only_its_own_field_discards_newer_data(void **state)
+TEST(test_only_its_own_field_discards_newer_data)
 {
-    (void)state;
     call("POST", "/recover", "{\"discard_newer_data\": true}");
     assert_true(action.command.kind == COMMAND_RECOVERED && action.command.may_discard);
     call("POST", "/recover", "no JSON");
@@ -416,12 +394,11 @@ static void test_only_its_own_field_discards_newer_data(void **state)
 
 /* The configuration. */
 
-static void test_a_patch_is_merged_into_what_is_there(void **state)
+TEST(test_a_patch_is_merged_into_what_is_there)
 {
     static const char wanted[] =
         "{\"postgresql\": {\"parameters\": {\"work_mem\": \"16MB\"}}, \"loop_wait\": 5}";
 
-    (void)state;
     call(
         "PATCH", "/config",
         "{\"ttl\": null, \"loop_wait\": 5, \"postgresql\": {\"parameters\": {\"work_mem\": "
@@ -438,19 +415,17 @@ static void test_a_patch_is_merged_into_what_is_there(void **state)
     assert_string_equal(answer.etag, "\"2\"");
 }
 
-static void test_a_patch_that_changes_nothing_is_done(void **state)
+TEST(test_a_patch_that_changes_nothing_is_done)
 {
-    (void)state;
     call("PATCH", "/config", "{\"ttl\": \"2\", \"loop_wait\": null}");
     expect(200, node.cluster.config);
     assert_string_equal(answer.etag, "\"1\"");
 }
 
-static void test_a_pause_does_not_end_while_a_recovery_waits_at_its_target(void **state)
+TEST(test_a_pause_does_not_end_while_a_recovery_waits_at_its_target)
 {
     struct ha_member_view *primary = &node.view.members[0];
 
-    (void)state;
     (void)strcpy(node.cluster.config, "{\"pause\": true}");
     node.cluster.config_size = (uint32_t)strlen(node.cluster.config);
     primary->status.left_alone = primary->status.replay_paused = true;
@@ -467,9 +442,8 @@ static void test_a_pause_does_not_end_while_a_recovery_waits_at_its_target(void 
 }
 
 /* A daemon that has just started, or that hears nobody. */
-static void test_a_node_that_may_have_an_old_configuration_changes_nothing(void **state)
+TEST(test_a_node_that_may_have_an_old_configuration_changes_nothing)
 {
-    (void)state;
     node.view.raft_leader = 0;
     call("PATCH", "/config", "{\"pause\": null}");
     expect_code(503);
@@ -485,9 +459,8 @@ static void test_a_node_that_may_have_an_old_configuration_changes_nothing(void 
     expect_code(503);
 }
 
-static void test_a_wrong_value_is_refused_with_the_reason(void **state)
+TEST(test_a_wrong_value_is_refused_with_the_reason)
 {
-    (void)state;
     call("PATCH", "/config", "{\"ttl\": \"soon\", \"maximum_lag_on_failover\": -5}");
     expect_code(400);
     assert_non_null(strstr(answer.body, "ttl"));
@@ -496,9 +469,8 @@ static void test_a_wrong_value_is_refused_with_the_reason(void **state)
     expect_code(400);
 }
 
-static void test_unknown_maps_are_kept_and_misspelt_settings_refused(void **state)
+TEST(test_unknown_maps_are_kept_and_misspelt_settings_refused)
 {
-    (void)state;
     call("PATCH", "/config", "{\"loop_wiat\": 5}");
     expect_code(400);
     assert_non_null(strstr(answer.body, "loop_wiat: there is no such setting"));
@@ -507,9 +479,8 @@ static void test_unknown_maps_are_kept_and_misspelt_settings_refused(void **stat
     assert_non_null(strstr(action.command.config, "\"of_a_friend\": {\"x\": 1}"));
 }
 
-static void test_a_put_replaces_everything(void **state)
+TEST(test_a_put_replaces_everything)
 {
-    (void)state;
     call("PUT", "/config", "{\"loop_wait\": 7}");
     expect_asks(COMMAND_CONFIG_SET);
     assert_string_equal(action.command.config, "{\"loop_wait\": 7}");
@@ -518,9 +489,8 @@ static void test_a_put_replaces_everything(void **state)
     expect(200, "{\"loop_wait\": 7}");
 }
 
-static void test_if_match_protects_from_overwriting(void **state)
+TEST(test_if_match_protects_from_overwriting)
 {
-    (void)state;
     call_if("PATCH", "/config", "{\"loop_wait\": 7}", "\"0\"");
     expect_code(412);
     call_if("PATCH", "/config", "{\"loop_wait\": 7}", "1");
@@ -533,9 +503,8 @@ static void test_if_match_protects_from_overwriting(void **state)
     expect_asks(COMMAND_CONFIG_SET);
 }
 
-static void test_without_a_configuration_there_is_nothing_to_patch(void **state)
+TEST(test_without_a_configuration_there_is_nothing_to_patch)
 {
-    (void)state;
     api_node_be_new(&node);
     call("PATCH", "/config", "{\"loop_wait\": 7}");
     expect_code(503);
@@ -543,12 +512,11 @@ static void test_without_a_configuration_there_is_nothing_to_patch(void **state)
     expect_asks(COMMAND_CONFIG_SET);
 }
 
-static void test_a_configuration_that_grows_too_large_is_refused(void **state)
+TEST(test_a_configuration_that_grows_too_large_is_refused)
 {
     const size_t size = CLUSTER_CONFIG_SIZE + 100;
     char *body = malloc(size);
 
-    (void)state;
     memcpy(body, "{\"x\": [\"", 8);
     memset(body + 8, 'y', size - 12);
     memcpy(body + size - 4, "\"]}", 4);
@@ -559,9 +527,8 @@ static void test_a_configuration_that_grows_too_large_is_refused(void **state)
 
 /* This node. */
 
-static void test_a_restart_is_for_this_node(void **state)
+TEST(test_a_restart_is_for_this_node)
 {
-    (void)state;
     call("POST", "/restart", NULL);
     assert_int_equal(action.kind, API_ACTION_LOCAL);
     assert_int_equal(action.local.kind, HA_LOCAL_RESTART);
@@ -575,18 +542,16 @@ static void test_a_restart_is_for_this_node(void **state)
     assert_int_equal(answer.wait_ms, 90000); /* And a minute for the stop. */
 }
 
-static void test_a_restart_that_is_not_understood_is_not_done(void **state)
+TEST(test_a_restart_that_is_not_understood_is_not_done)
 {
-    (void)state;
     call("POST", "/restart", "{\"when\": \"now\"}");
     expect_code(400);
     call("POST", "/restart", "{\"schedule\": \"2026-08-01T03:00:00\"}");
     expect(400, "Timezone information is mandatory for the scheduled restart");
 }
 
-static void test_a_restart_may_be_for_later(void **state)
+TEST(test_a_restart_may_be_for_later)
 {
-    (void)state;
     call("POST", "/restart", "{\"schedule\": \"2026-08-01T00:00:00Z\"}");
     assert_int_equal(action.local.kind, HA_LOCAL_RESTART);
     assert_int_equal(action.local.restart.at_wall_ms, UINT64_C(1785542400000));
@@ -597,9 +562,8 @@ static void test_a_restart_may_be_for_later(void **state)
     assert_true(action.local.id != 0 && action.local.id == answer.wait_id);
 }
 
-static void test_a_reload_is_promised_at_once(void **state)
+TEST(test_a_reload_is_promised_at_once)
 {
-    (void)state;
     call("POST", "/reload", NULL);
     assert_int_equal(answer.code, 202);
     assert_string_equal(answer.body, "reload scheduled");
@@ -623,9 +587,8 @@ static void test_a_reload_is_promised_at_once(void **state)
     assert_int_equal(action.kind, API_ACTION_NONE);
 }
 
-static void test_the_primary_is_not_reinitialized(void **state)
+TEST(test_the_primary_is_not_reinitialized)
 {
-    (void)state;
     call("POST", "/reinitialize", NULL);
     expect(503, "I am the leader, can not reinitialize");
     node.view.primary = 0;
@@ -633,9 +596,8 @@ static void test_the_primary_is_not_reinitialized(void **state)
     expect_code(503);
 }
 
-static void test_a_standby_is_reinitialized(void **state)
+TEST(test_a_standby_is_reinitialized)
 {
-    (void)state;
     api_node_be_standby(&node);
     call("POST", "/reinitialize", "{\"force\": true, \"from_leader\": true}");
     assert_int_equal(action.kind, API_ACTION_LOCAL);
@@ -646,9 +608,8 @@ static void test_a_standby_is_reinitialized(void **state)
     expect_code(400);
 }
 
-static void test_a_failover_without_a_quorum_begins_an_era_on_the_candidate(void **state)
+TEST(test_a_failover_without_a_quorum_begins_an_era_on_the_candidate)
 {
-    (void)state;
     call("POST", "/failover", "{\"candidate\": \"n1\", \"without_quorum\": true}");
     expect_asks(COMMAND_RECOVERED);
     assert_true(action.command.node == API_NODE_N1);
@@ -657,7 +618,7 @@ static void test_a_failover_without_a_quorum_begins_an_era_on_the_candidate(void
     expect_asks(COMMAND_REQUEST_SET);
 }
 
-static void test_no_other_change_goes_on_without_a_quorum(void **state)
+TEST(test_no_other_change_goes_on_without_a_quorum)
 {
     static const struct {
         const char *path;
@@ -672,7 +633,6 @@ static void test_no_other_change_goes_on_without_a_quorum(void **state)
         {"/switchover", "{\"without_quorum\": true, \"candidate\": \"n1\"}"                    },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         call("POST", cases[i].path, cases[i].body);
         expect_code(400);
@@ -680,61 +640,11 @@ static void test_no_other_change_goes_on_without_a_quorum(void **state)
     }
 }
 
-static void test_the_cluster_says_when_a_failover_has_to_do_without_a_quorum(void **state)
+TEST(test_the_cluster_says_when_a_failover_has_to_do_without_a_quorum)
 {
-    (void)state;
     call("GET", "/cluster", NULL);
     assert_null(strstr(answer.body, "without_quorum"));
     node.view.needs_failover = true;
     call("GET", "/cluster", NULL);
     assert_non_null(strstr(answer.body, "\"without_quorum\": true"));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_views_are_json),
-        TEST(test_a_recovery_is_for_the_node_that_is_asked),
-        TEST(test_only_its_own_field_discards_newer_data),
-        TEST(test_a_node_that_was_removed_sends_people_to_another_one),
-        TEST(test_the_configuration_is_shown_with_its_version),
-        TEST(test_failsafe_lists_members_while_the_mode_is_on),
-        TEST(test_the_history_is_as_long_as_the_settings_say),
-        TEST(test_what_nobody_knows_is_501),
-        TEST(test_tags_of_a_node_are_compared),
-        TEST(test_a_call_for_a_member_is_sent_to_it),
-        TEST(test_what_is_for_no_member_is_not_sent),
-        TEST(test_a_body_is_an_object_or_is_refused),
-        TEST(test_a_caller_may_allow_another_sort_order),
-        TEST(test_a_switchover_is_checked_and_then_asked_for),
-        TEST(test_a_failover_is_one_and_no_switchover),
-        TEST(test_a_switchover_may_be_scheduled),
-        TEST(test_what_the_check_refuses_is_not_asked_for),
-        TEST(test_two_requests_have_two_names),
-        TEST(test_only_a_scheduled_switchover_can_be_deleted),
-        TEST(test_a_member_is_removed_by_its_name),
-        TEST(test_a_patch_is_merged_into_what_is_there),
-        TEST(test_a_patch_that_changes_nothing_is_done),
-        TEST(test_a_pause_does_not_end_while_a_recovery_waits_at_its_target),
-        TEST(test_a_node_that_may_have_an_old_configuration_changes_nothing),
-        TEST(test_a_wrong_value_is_refused_with_the_reason),
-        TEST(test_unknown_maps_are_kept_and_misspelt_settings_refused),
-        TEST(test_a_put_replaces_everything),
-        TEST(test_if_match_protects_from_overwriting),
-        TEST(test_without_a_configuration_there_is_nothing_to_patch),
-        TEST(test_a_configuration_that_grows_too_large_is_refused),
-        TEST(test_a_restart_is_for_this_node),
-        TEST(test_a_restart_that_is_not_understood_is_not_done),
-        TEST(test_a_restart_may_be_for_later),
-        TEST(test_a_reload_is_promised_at_once),
-        TEST(test_the_primary_is_not_reinitialized),
-        TEST(test_a_standby_is_reinitialized),
-        TEST(test_a_failover_without_a_quorum_begins_an_era_on_the_candidate),
-        TEST(test_no_other_change_goes_on_without_a_quorum),
-        TEST(test_the_cluster_says_when_a_failover_has_to_do_without_a_quorum),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

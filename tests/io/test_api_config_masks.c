@@ -25,9 +25,8 @@ static struct api *api;
 static struct api_answer answer;
 static struct api_action action;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     api_node_init(&node);
     for (size_t i = 0; i < ARRAY_SIZE(node.cluster.members); i++) {
         node.cluster.members[i].level = CLUSTER_LEVEL_SAFE_DEFAULTS;
@@ -36,16 +35,15 @@ static int set_up(void **state)
     node.conf.raft.password = RAFT_PASSWORD;
     api = api_create(&api_node_ops, &node, &node.conf);
     answer = (struct api_answer){0};
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     free(answer.body);
     api_destroy(api);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* Returns the body of the answer. After a change that is the configuration to be stored. */
 static const char *call(const char *method, const char *path, const char *body, bool sees_secrets)
@@ -117,9 +115,8 @@ static void assert_refused(const char *body, const char *place)
     }
 }
 
-static void test_only_a_caller_with_rights_sees_the_secrets(void **state)
+TEST(test_only_a_caller_with_rights_sees_the_secrets)
 {
-    (void)state;
     (void)save(STORED);
     assert_string_equal(without_tags(answer.body), MASKED);
     assert_int_equal(answer.meaning, ANSWER_MASKED);
@@ -130,7 +127,7 @@ static void test_only_a_caller_with_rights_sees_the_secrets(void **state)
     assert_int_equal(answer.meaning, ANSWER_PLAIN);
 }
 
-static void test_the_rights_are_those_for_a_change_or_those_of_root_on_a_node(void **state)
+TEST(test_the_rights_are_those_for_a_change_or_those_of_root_on_a_node)
 {
     const struct auth_rules none = {.username = NULL};
     const struct auth_rules login = {.username = "admin", .password = "right"};
@@ -139,16 +136,14 @@ static void test_the_rights_are_those_for_a_change_or_those_of_root_on_a_node(vo
     const struct auth_caller root = {.local = true};
     const struct auth_caller browser = {.local = true, .page = AUTH_PAGE_FOREIGN};
 
-    (void)state;
     assert_true(auth_sees_secrets(&none, &root) && auth_sees_secrets(&login, &root));
     assert_true(auth_sees_secrets(&login, &admin));
     assert_false(auth_sees_secrets(&login, &stranger) || auth_sees_secrets(&none, &admin));
     assert_false(auth_sees_secrets(&none, &browser) || auth_sees_secrets(&login, &browser));
 }
 
-static void test_no_mask_is_handed_out_while_a_member_would_store_it(void **state)
+TEST(test_no_mask_is_handed_out_while_a_member_would_store_it)
 {
-    (void)state;
     node.cluster.members[1].level = CLUSTER_LEVEL_SAFE_DEFAULTS - 1;
     assert_string_equal(call("GET", "/config", "", false), STORED);
     node.view.config_may_be_old = true;
@@ -156,11 +151,10 @@ static void test_no_mask_is_handed_out_while_a_member_would_store_it(void **stat
     assert_string_equal(without_tags(answer.body), MASKED);
 }
 
-static void test_a_mask_keeps_the_stored_value(void **state)
+TEST(test_a_mask_keeps_the_stored_value)
 {
     const char *saved = save(STORED);
 
-    (void)state;
     restart_with(RAFT_PASSWORD);
     node.cluster.config_version++;
     assert_string_equal(change("PUT", saved), STORED);
@@ -180,11 +174,10 @@ static void test_a_mask_keeps_the_stored_value(void **state)
     assert_string_equal(answer.kept, "a??b");
 }
 
-static void test_a_mask_whose_value_has_changed_is_refused(void **state)
+TEST(test_a_mask_whose_value_has_changed_is_refused)
 {
     const char *saved = save(STORED);
 
-    (void)state;
     api_node_set_config(&node, WHOLE("\"push BAD\"", "4711", "two"));
     assert_refused(saved, "postgresql.parameters.archive_command, postgresql.pg_hba[0]: ");
     assert_refused(MASKED, "postgresql.parameters.archive_command, postgresql.parameters.app.");
@@ -192,12 +185,11 @@ static void test_a_mask_whose_value_has_changed_is_refused(void **state)
     assert_refused(edited(saved, "\"a\"", "\"b\""), "b: ");
 }
 
-static void test_a_tag_allows_no_guess_without_the_password_of_raft(void **state)
+TEST(test_a_tag_allows_no_guess_without_the_password_of_raft)
 {
     static const char *const weak[] = {NULL, "short", "change-me-to-a-long-random-text"};
     char first[1024];
 
-    (void)state;
     text_copy_cut(first, sizeof first, save(STORED));
     restart_with(RAFT_PASSWORD "x");
     assert_string_not_equal(save(STORED), first);
@@ -216,9 +208,8 @@ static void test_a_tag_allows_no_guess_without_the_password_of_raft(void **state
     }
 }
 
-static void test_a_mask_that_matches_no_stored_value_is_refused(void **state)
+TEST(test_a_mask_that_matches_no_stored_value_is_refused)
 {
-    (void)state;
     assert_refused(
         "{\"postgresql\": {\"parameters\": {\"app.other\": \"*****\"}}}",
         "postgresql.parameters.app.other: ");
@@ -234,31 +225,28 @@ static void test_a_mask_that_matches_no_stored_value_is_refused(void **state)
     assert_non_null(strstr(change("PUT", MASKED), "specify the real value"));
 }
 
-static void test_lines_that_look_alike_are_told_apart(void **state)
+TEST(test_lines_that_look_alike_are_told_apart)
 {
     const char *saved = save(HBA(LDAP("two") ", " LDAP("one")));
 
-    (void)state;
     api_node_set_config(&node, HBA(LDAP("one") ", " LDAP("three") ", " LDAP("two")));
     assert_string_equal(change("PUT", saved), HBA(LDAP("two") ", " LDAP("one")));
     api_node_set_config(&node, HBA(LDAP("two")));
     assert_refused(saved, "postgresql.pg_hba[1]: ");
 }
 
-static void test_stars_that_are_no_mask_are_stored(void **state)
+TEST(test_stars_that_are_no_mask_are_stored)
 {
     static const char comment[] = HBA("\"# ***** clients *****\", " REJECT);
     static const char own[] = "{\"banner\": \"a ***** b\", \"ttl\": 5}";
 
-    (void)state;
     assert_string_equal(change("PUT", comment), comment);
     api_node_set_config(&node, "{\"banner\": \"a ***** b\"}");
     assert_string_equal(change("PATCH", "{\"ttl\": 5}"), own);
 }
 
-static void test_a_value_that_waits_for_a_restart_is_masked_too(void **state)
+TEST(test_a_value_that_waits_for_a_restart_is_masked_too)
 {
-    (void)state;
     text_copy_cut(
         node.facts.pending_restart_reason, sizeof node.facts.pending_restart_reason,
         "{\"vault.root\": {\"old_value\": \"KEY-1\", \"new_value\": \"KEY-2\"},"
@@ -266,24 +254,4 @@ static void test_a_value_that_waits_for_a_restart_is_masked_too(void **state)
     assert_null(strstr(call("GET", "/patroni", "", false), "KEY"));
     assert_non_null(strstr(answer.body, "\"new_value\": \"*****\""));
     assert_non_null(strstr(answer.body, "\"new_value\": \"32\""));
-}
-
-#define CASE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CASE(test_only_a_caller_with_rights_sees_the_secrets),
-        CASE(test_the_rights_are_those_for_a_change_or_those_of_root_on_a_node),
-        CASE(test_no_mask_is_handed_out_while_a_member_would_store_it),
-        CASE(test_a_mask_keeps_the_stored_value),
-        CASE(test_a_mask_whose_value_has_changed_is_refused),
-        CASE(test_a_tag_allows_no_guess_without_the_password_of_raft),
-        CASE(test_a_mask_that_matches_no_stored_value_is_refused),
-        CASE(test_lines_that_look_alike_are_told_apart),
-        CASE(test_stars_that_are_no_mask_are_stored),
-        CASE(test_a_value_that_waits_for_a_restart_is_masked_too),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

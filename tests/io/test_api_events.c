@@ -14,24 +14,22 @@ static struct event_store store;
 static struct api *api;
 static struct api_answer answer;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     api_node_init(&node);
     memset(&store, 0, sizeof store);
     node.raft.events = &store;
     api = api_create(&api_node_ops, &node, &node.conf);
     answer = (struct api_answer){0};
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     free(answer.body);
     api_destroy(api);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void call(const char *method, const char *path, const char *body)
 {
@@ -56,9 +54,8 @@ static const char *event_of(const char *config, const char *patch)
     return store.asked.text;
 }
 
-static void test_a_pause_and_its_end_are_different_events(void **state)
+TEST(test_a_pause_and_its_end_are_different_events)
 {
-    (void)state;
     assert_string_equal(event_of("{\"ttl\": 5}", "{\"pause\": true}"), "the cluster was paused");
     assert_string_equal(
         event_of("{\"ttl\": 5, \"pause\": true}", "{\"pause\": null}"), "the cluster was resumed");
@@ -68,9 +65,8 @@ static void test_a_pause_and_its_end_are_different_events(void **state)
         event_of("{\"ttl\": 5}", "{\"pause\": false}"), "the configuration (pause) was changed");
 }
 
-static void test_an_event_names_keys_and_never_their_values(void **state)
+TEST(test_an_event_names_keys_and_never_their_values)
 {
-    (void)state;
     assert_string_equal(
         event_of(
             "{\"ttl\": 5}",
@@ -83,7 +79,7 @@ static json_int_t number_at(const json_t *events, size_t index, const char *key)
     return json_integer_value(json_object_get(json_array_get(events, index), key));
 }
 
-static void test_a_late_failover_has_the_time_of_its_promotion(void **state)
+TEST(test_a_late_failover_has_the_time_of_its_promotion)
 {
     const uint64_t lost_ms = api_node_show(&node).wall_ms;
     static struct event_change change = {.from_epoch = 4, .from = "n1", .to = "n2"};
@@ -95,7 +91,6 @@ static void test_a_late_failover_has_the_time_of_its_promotion(void **state)
     json_t *root;
     const json_t *events;
 
-    (void)state;
     /* The new primary replays for ten seconds after its grant. */
     change.head = (struct event_head){.id = 5, .wall_ms = lost_ms + 62000};
     change.outage.since_wall_ms = lost_ms;
@@ -109,17 +104,4 @@ static void test_a_late_failover_has_the_time_of_its_promotion(void **state)
     assert_int_equal(number_at(events, 0, "since_ms"), lost_ms);
     assert_int_equal(number_at(events, 1, "time_ms"), request.head.wall_ms);
     json_decref(root);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_pause_and_its_end_are_different_events),
-        TEST(test_an_event_names_keys_and_never_their_values),
-        TEST(test_a_late_failover_has_the_time_of_its_promotion),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,12 +30,11 @@ static struct show show_some(void)
     return api_node_show(&node);
 }
 
-static void test_the_list_has_the_worst_first_and_counts_the_rest(void **state)
+TEST(test_the_list_has_the_worst_first_and_counts_the_rest)
 {
     const struct show show = show_some();
     char *text = show_cluster(&show);
 
-    (void)state;
     assert_non_null(strstr(
         text,
         "\"findings\": [{\"code\": \"no_primary\", \"level\": \"wrong\", \"topic\": "
@@ -45,12 +44,11 @@ static void test_the_list_has_the_worst_first_and_counts_the_rest(void **state)
     free(text);
 }
 
-static void test_only_a_call_that_is_checked_has_the_details(void **state)
+TEST(test_only_a_call_that_is_checked_has_the_details)
 {
     const struct show show = show_some();
     char *texts[] = {show_findings(&show), show_cluster(&show), show_state_text(&show)};
 
-    (void)state;
     assert_false(route_find("GET", "/findings")->safe);
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         assert_int_equal(strstr(texts[i], "secret") != NULL, i == 0);
@@ -58,13 +56,12 @@ static void test_only_a_call_that_is_checked_has_the_details(void **state)
     }
 }
 
-static void test_the_notice_of_a_warning_does_not_say_that_clients_are_served(void **state)
+TEST(test_the_notice_of_a_warning_does_not_say_that_clients_are_served)
 {
     static struct event_store store;
     struct show show = show_some();
     char *text;
 
-    (void)state;
     show.raft = &(struct api_raft){.events = &store};
     show.health = NULL; /* The daemon gives none. */
     node.view.verdict.level = VERDICT_WARNING;
@@ -75,13 +72,12 @@ static void test_the_notice_of_a_warning_does_not_say_that_clients_are_served(vo
 
 #define SERIES "pgbaton_finding{scope=\"demo\",name=\"n1\",member="
 
-static void test_each_code_of_a_member_is_one_series(void **state)
+TEST(test_each_code_of_a_member_is_one_series)
 {
     static char output[METRICS_SIZE];
     const struct show show = show_some();
     struct text text;
 
-    (void)state;
     text_init(&text, output, sizeof output);
     metrics_print(&show, &text);
     assert_non_null(strstr(
@@ -104,11 +100,10 @@ static void expect_in_cluster(const struct show *show, const char *words)
 
 #define OUTLOOK(code, level) "\"outlook\": [{\"code\": \"" code "\", \"level\": \"" level "\""
 
-static void test_the_outlook_is_judged_like_the_findings(void **state)
+TEST(test_the_outlook_is_judged_like_the_findings)
 {
     const struct show show = show_some();
 
-    (void)state;
     node.view.members[1].status.pending_restart = true;
     expect_in_cluster(&show, OUTLOOK("restart_pending", "warning"));
     node.view.forecast.successor = 2;
@@ -121,17 +116,4 @@ static void test_the_outlook_is_judged_like_the_findings(void **state)
     expect_in_cluster(&show, OUTLOOK("cluster_paused", "warning"));
     node.view.accepted = "cluster_paused";
     expect_in_cluster(&show, OUTLOOK("cluster_paused", "note"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_list_has_the_worst_first_and_counts_the_rest),
-        cmocka_unit_test(test_only_a_call_that_is_checked_has_the_details),
-        cmocka_unit_test(test_the_notice_of_a_warning_does_not_say_that_clients_are_served),
-        cmocka_unit_test(test_each_code_of_a_member_is_one_series),
-        cmocka_unit_test(test_the_outlook_is_judged_like_the_findings),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

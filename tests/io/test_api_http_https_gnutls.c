@@ -55,13 +55,12 @@ static void write_pem(char path[TEST_PATH_SIZE], const char *name, gnutls_datum_
     gnutls_free(pem->data);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
     gnutls_x509_privkey_t key;
     gnutls_x509_crt_t certificate;
     gnutls_datum_t pem;
 
-    (void)state;
     ahead_s = 0;
     gnutls_global_set_time_function(shifted_time);
     test_dir_make(dir);
@@ -86,15 +85,14 @@ static int set_up(void **state)
     conf = (struct conf){
         .restapi = {.certfile = certificate_path, .keyfile = key_path, .cafile = certificate_path}
     };
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     test_dir_remove(dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static struct https *open_https(void)
 {
@@ -172,11 +170,10 @@ static bool call(struct https *https, struct caller *caller)
     return is_accepted;
 }
 
-static void test_a_caller_resumes_its_session_and_keeps_its_rights(void **state)
+TEST(test_a_caller_resumes_its_session_and_keeps_its_rights)
 {
     struct https *https = open_https();
 
-    (void)state;
     for (size_t i = 0; i < 2 * ARRAY_SIZE(versions); i++) {
         struct caller caller = {.version = versions[i / 2], .has_certificate = i % 2 == 1};
 
@@ -193,12 +190,11 @@ static void test_a_caller_resumes_its_session_and_keeps_its_rights(void **state)
 }
 
 /* So each caller sees a renewed certificate, and meets a new authority. */
-static void test_after_a_reload_an_old_ticket_leads_to_a_full_handshake(void **state)
+TEST(test_after_a_reload_an_old_ticket_leads_to_a_full_handshake)
 {
     struct https *before = open_https();
     struct https *after = open_https();
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(versions); i++) {
         struct caller caller = {.version = versions[i]};
 
@@ -211,11 +207,10 @@ static void test_after_a_reload_an_old_ticket_leads_to_a_full_handshake(void **s
     https_close(after);
 }
 
-static void test_a_ticket_does_not_outlive_the_certificate_of_its_caller(void **state)
+TEST(test_a_ticket_does_not_outlive_the_certificate_of_its_caller)
 {
     struct https *https;
 
-    (void)state;
     conf.restapi.verify_client = CONF_VERIFY_REQUIRED;
     https = open_https();
     for (size_t i = 0; i < ARRAY_SIZE(versions); i++) {
@@ -230,17 +225,4 @@ static void test_a_ticket_does_not_outlive_the_certificate_of_its_caller(void **
         gnutls_free(caller.ticket.data);
     }
     https_close(https);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_caller_resumes_its_session_and_keeps_its_rights),
-        TEST(test_after_a_reload_an_old_ticket_leads_to_a_full_handshake),
-        TEST(test_a_ticket_does_not_outlive_the_certificate_of_its_caller),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -411,39 +411,33 @@ static void withstand(void (*attack)(void))
     assert_true(worst_turn <= TURN_LOOKS_MAX);
 }
 
-static void test_slow_callers_from_one_address(void **state)
+TEST(test_slow_callers_from_one_address)
 {
-    (void)state;
     withstand(be_slow_from_one_address);
 }
 
-static void test_slow_callers_from_a_thousand_addresses(void **state)
+TEST(test_slow_callers_from_a_thousand_addresses)
 {
-    (void)state;
     withstand(be_slow_from_a_thousand_addresses);
 }
 
-static void test_callers_that_all_want_a_long_view(void **state)
+TEST(test_callers_that_all_want_a_long_view)
 {
-    (void)state;
     withstand(ask_for_views);
 }
 
-static void test_callers_that_ask_and_never_listen(void **state)
+TEST(test_callers_that_ask_and_never_listen)
 {
-    (void)state;
     withstand(ask_and_never_listen);
 }
 
-static void test_bodies_without_end(void **state)
+TEST(test_bodies_without_end)
 {
-    (void)state;
     withstand(send_bodies_without_end);
 }
 
-static void test_connections_that_are_opened_and_closed(void **state)
+TEST(test_connections_that_are_opened_and_closed)
 {
-    (void)state;
     withstand(open_and_close);
 }
 
@@ -458,7 +452,7 @@ static void write_pem(
 }
 
 /* With an RSA key, whose signatures take longest. */
-static void test_handshakes_that_are_begun_and_left(void **state)
+TEST(test_handshakes_that_are_begun_and_left)
 {
     static char certificate[TEST_PATH_SIZE];
     static char key[TEST_PATH_SIZE];
@@ -467,7 +461,6 @@ static void test_handshakes_that_are_begun_and_left(void **state)
     char dir[TEST_PATH_SIZE];
     gnutls_datum_t pem;
 
-    (void)state;
     test_dir_make(dir);
     assert_int_equal(gnutls_x509_privkey_init(&private), 0);
     assert_int_equal(gnutls_x509_privkey_generate(private, GNUTLS_PK_RSA, 2048, 0), 0);
@@ -490,40 +483,23 @@ static void test_handshakes_that_are_begun_and_left(void **state)
     test_dir_remove(dir);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     api_node_init(&node);
-    return 0;
 }
 
-static int set_up_all(void **state)
+AROUND_EACH_TEST(set_up, NULL);
+
+static void set_up_all(void)
 {
     struct rlimit limit;
 
-    (void)state;
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
     limit.rlim_cur = limit.rlim_max < 65536 ? limit.rlim_max : 65536;
     assert_true(limit.rlim_cur >= 4000);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
     shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     assert_true(shared != MAP_FAILED);
-    return 0;
 }
 
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_slow_callers_from_one_address),
-        TEST(test_slow_callers_from_a_thousand_addresses),
-        TEST(test_callers_that_all_want_a_long_view),
-        TEST(test_callers_that_ask_and_never_listen),
-        TEST(test_bodies_without_end),
-        TEST(test_connections_that_are_opened_and_closed),
-        TEST(test_handshakes_that_are_begun_and_left),
-    };
-
-    return cmocka_run_group_tests(tests, set_up_all, NULL);
-}
+AROUND_ALL_TESTS(set_up_all, NULL);

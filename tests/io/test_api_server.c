@@ -84,27 +84,25 @@ static void close_server(void)
     }
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     api_node_init(&node);
     assert_int_equal(dup2(STDERR_FILENO, FIRST_KEPT_FD), FIRST_KEPT_FD);
     assert_int_equal(uv_loop_init(&loop), 0);
     server = NULL;
     be_patient();
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     if (server != NULL) {
         close_server();
     }
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* A client. */
 
@@ -261,11 +259,10 @@ static bool has_header(const char *line)
 
 /* Health checks. */
 
-static void test_a_connection_serves_many_calls(void **state)
+TEST(test_a_connection_serves_many_calls)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -283,11 +280,10 @@ static void test_a_connection_serves_many_calls(void **state)
     (void)close(fd);
 }
 
-static void test_calls_sent_in_one_go_are_answered_in_their_order(void **state)
+TEST(test_calls_sent_in_one_go_are_answered_in_their_order)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -307,9 +303,8 @@ static void test_calls_sent_in_one_go_are_answered_in_their_order(void **state)
     (void)close(fd);
 }
 
-static void test_head_and_options_are_a_status_and_nothing_else(void **state)
+TEST(test_head_and_options_are_a_status_and_nothing_else)
 {
-    (void)state;
     open_server();
     call("HEAD /primary");
     assert_int_equal(answer.code, 200);
@@ -326,9 +321,8 @@ static void test_head_and_options_are_a_status_and_nothing_else(void **state)
     assert_string_equal(answer.body, "");
 }
 
-static void test_arguments_narrow_a_health_check(void **state)
+TEST(test_arguments_narrow_a_health_check)
 {
-    (void)state;
     api_node_be_standby(&node);
     node.health.tags = "{\"dc\": \"east side\"}";
     open_server();
@@ -348,11 +342,10 @@ static void test_arguments_narrow_a_health_check(void **state)
     assert_int_equal(answer.code, 503);
 }
 
-static void test_a_lost_lease_shows_in_the_very_next_answer(void **state)
+TEST(test_a_lost_lease_shows_in_the_very_next_answer)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -369,9 +362,8 @@ static void test_a_lost_lease_shows_in_the_very_next_answer(void **state)
     (void)close(fd);
 }
 
-static void test_positions_in_the_body_are_not_old(void **state)
+TEST(test_positions_in_the_body_are_not_old)
 {
-    (void)state;
     open_server();
     call("GET /primary");
     assert_non_null(strstr(answer.body, "\"location\": 83886176"));
@@ -383,9 +375,8 @@ static void test_positions_in_the_body_are_not_old(void **state)
     } while (strstr(answer.body, "\"location\": 1234") == NULL);
 }
 
-static void test_whoever_has_changed_something_sees_it_in_the_next_view(void **state)
+TEST(test_whoever_has_changed_something_sees_it_in_the_next_view)
 {
-    (void)state;
     open_server();
     for (int i = 1; i <= 20; i++) { /* Views are kept for a moment, so one of these would be old. */
         char location[32];
@@ -399,11 +390,10 @@ static void test_whoever_has_changed_something_sees_it_in_the_next_view(void **s
     }
 }
 
-static void test_old_clients_are_served_and_sent_away(void **state)
+TEST(test_old_clients_are_served_and_sent_away)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -414,11 +404,10 @@ static void test_old_clients_are_served_and_sent_away(void **state)
     (void)close(fd);
 }
 
-static void test_the_server_says_what_it_is_and_what_it_was_told_to_say(void **state)
+TEST(test_the_server_says_what_it_is_and_what_it_was_told_to_say)
 {
     struct node *headers;
 
-    (void)state;
     headers = tree_map(&node.tree);
     tree_put(&node.tree, headers, "X-Frame-Options", tree_string(&node.tree, "SAMEORIGIN"));
     tree_put(&node.tree, headers, "Bad\nName", tree_string(&node.tree, "x"));
@@ -437,7 +426,7 @@ static void test_the_server_says_what_it_is_and_what_it_was_told_to_say(void **s
 
 /* Bad callers. */
 
-static void test_garbage_is_refused_and_the_server_lives(void **state)
+TEST(test_garbage_is_refused_and_the_server_lives)
 {
     static const struct {
         const char *text;
@@ -452,7 +441,6 @@ static void test_garbage_is_refused_and_the_server_lives(void **state)
         {"POST /switchover HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n", 411},
     };
 
-    (void)state;
     open_server();
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const int fd = dial();
@@ -470,11 +458,10 @@ static void test_garbage_is_refused_and_the_server_lives(void **state)
     assert_int_equal(node.ask_count, 0);
 }
 
-static void test_empty_lines_between_requests_are_skipped(void **state)
+TEST(test_empty_lines_between_requests_are_skipped)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -488,12 +475,11 @@ static void test_empty_lines_between_requests_are_skipped(void **state)
     (void)close(fd);
 }
 
-static void test_who_hangs_up_in_the_middle_is_forgotten(void **state)
+TEST(test_who_hangs_up_in_the_middle_is_forgotten)
 {
     static const char whole[] = "POST /switchover HTTP/1.1\r\nHost: x\r\nContent-Length: 16\r\n\r\n"
                                 "{\"leader\": \"n1\"}";
 
-    (void)state;
     open_server();
     for (size_t size = 0; size < sizeof whole - 1; size++) {
         const int fd = dial();
@@ -508,7 +494,7 @@ static void test_who_hangs_up_in_the_middle_is_forgotten(void **state)
 
 /* Until it runs its program, a process that another thread starts has all our sockets. Only the
  * sanitizer is sure to notice an event for a connection that was freed. */
-static void test_a_socket_that_a_child_still_has_brings_no_more_events(void **state)
+TEST(test_a_socket_that_a_child_still_has_brings_no_more_events)
 {
     const struct linger reset = {.l_onoff = 1};
     int ends[2];
@@ -516,7 +502,6 @@ static void test_a_socket_that_a_child_still_has_brings_no_more_events(void **st
     char byte;
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     say(fd, "GET /pri");
@@ -540,12 +525,11 @@ static void test_a_socket_that_a_child_still_has_brings_no_more_events(void **st
     assert_int_equal(waitpid(child, NULL, 0), child);
 }
 
-static void test_headers_without_end_are_cut_off(void **state)
+TEST(test_headers_without_end_are_cut_off)
 {
     static char header[4096];
     int fd;
 
-    (void)state;
     open_server();
     memset(header, 'x', sizeof header);
     fd = dial();
@@ -563,12 +547,11 @@ static void test_headers_without_end_are_cut_off(void **state)
     assert_int_equal(answer.code, 200);
 }
 
-static void test_a_head_may_fill_its_limit_and_no_more(void **state)
+TEST(test_a_head_may_fill_its_limit_and_no_more)
 {
     static const char begin[] = "GET /liveness HTTP/1.1\r\nHost: x\r\nX: ";
     static char head[CONN_HEAD_MAX + 2];
 
-    (void)state;
     open_server();
     for (size_t size = CONN_HEAD_MAX; size <= CONN_HEAD_MAX + 1; size++) {
         const int fd = dial();
@@ -584,14 +567,13 @@ static void test_a_head_may_fill_its_limit_and_no_more(void **state)
     }
 }
 
-static void test_a_body_that_is_too_large_is_told_so(void **state)
+TEST(test_a_body_that_is_too_large_is_told_so)
 {
     const size_t size = SERVER_BODY_MAX + 4000;
     char *body = malloc(size);
     char head[200];
     int fd;
 
-    (void)state;
     open_server();
     memset(body, 'x', size);
     (void)snprintf(
@@ -607,13 +589,12 @@ static void test_a_body_that_is_too_large_is_told_so(void **state)
     free(body);
 }
 
-static void test_a_body_without_end_is_cut_off(void **state)
+TEST(test_a_body_without_end_is_cut_off)
 {
     static char chunk[65536];
     bool open = true;
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -625,11 +606,10 @@ static void test_a_body_without_end_is_cut_off(void **state)
     (void)close(fd);
 }
 
-static void test_a_call_without_a_length_is_411(void **state)
+TEST(test_a_call_without_a_length_is_411)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -641,11 +621,10 @@ static void test_a_call_without_a_length_is_411(void **state)
     assert_int_equal(answer.code, 501);
 }
 
-static void test_a_body_of_a_get_is_not_taken_for_the_next_call(void **state)
+TEST(test_a_body_of_a_get_is_not_taken_for_the_next_call)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -659,11 +638,10 @@ static void test_a_body_of_a_get_is_not_taken_for_the_next_call(void **state)
     (void)close(fd);
 }
 
-static void test_a_body_is_asked_for_where_the_caller_waits_for_that(void **state)
+TEST(test_a_body_is_asked_for_where_the_caller_waits_for_that)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -679,9 +657,8 @@ static void test_a_body_is_asked_for_where_the_caller_waits_for_that(void **stat
 
 /* Who may do what. */
 
-static void test_changes_want_a_password_and_checks_do_not(void **state)
+TEST(test_changes_want_a_password_and_checks_do_not)
 {
-    (void)state;
     node.conf.restapi.authentication.username = "admin";
     node.conf.restapi.authentication.password = "secret";
     open_server();
@@ -708,7 +685,7 @@ static void test_changes_want_a_password_and_checks_do_not(void **state)
 }
 
 /* Calls of a program on this machine that are made for somebody else. */
-static void test_without_a_login_nothing_that_was_passed_on_may_change_something(void **state)
+TEST(test_without_a_login_nothing_that_was_passed_on_may_change_something)
 {
     static const char *const refused[] = {
         "POST /reload HTTP/1.1\r\nX-Forwarded-For: 203.0.113.7\r\nX:",
@@ -730,7 +707,6 @@ static void test_without_a_login_nothing_that_was_passed_on_may_change_something
         "POST /failsafe HTTP/1.1\r\nVia: 1.1 proxy\r\nX:",
     };
 
-    (void)state;
     open_server();
     for (size_t i = 0; i < ARRAY_SIZE(refused); i++) {
         call(refused[i]);
@@ -758,7 +734,7 @@ static int ask_as(uid_t uid, const char *text)
     return fd;
 }
 
-static void test_without_a_login_other_users_of_the_machine_may_only_read(void **state)
+TEST(test_without_a_login_other_users_of_the_machine_may_only_read)
 {
     static const struct {
         uid_t uid;
@@ -772,7 +748,6 @@ static void test_without_a_login_other_users_of_the_machine_may_only_read(void *
         {1,            "POST /reload",  202},
     };
 
-    (void)state;
     if (geteuid() != 0) {
         skip();
     }
@@ -795,12 +770,11 @@ static void test_without_a_login_other_users_of_the_machine_may_only_read(void *
 }
 
 /* To the kernel a socket without a program belongs to root. */
-static void test_a_caller_that_has_hung_up_is_not_taken_for_root(void **state)
+TEST(test_a_caller_that_has_hung_up_is_not_taken_for_root)
 {
     const char *text = "POST /reload HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n";
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     assert_int_equal(send(fd, text, strlen(text), 0), strlen(text));
@@ -818,9 +792,8 @@ static void set_allowlist(const char *entry)
     api_server_set_conf(server, &node.conf);
 }
 
-static void test_changes_come_from_where_they_may(void **state)
+TEST(test_changes_come_from_where_they_may)
 {
-    (void)state;
     open_server();
     set_allowlist("10.0.0.0/8");
     call("POST /reload");
@@ -861,12 +834,11 @@ static int ask_for_switchover(void)
     return fd;
 }
 
-static void test_an_answer_waits_for_its_reply(void **state)
+TEST(test_an_answer_waits_for_its_reply)
 {
     struct inbox waiting;
     int fd;
 
-    (void)state;
     open_server();
     fd = ask_for_switchover();
     waiting = inbox;
@@ -891,11 +863,10 @@ static void test_an_answer_waits_for_its_reply(void **state)
     (void)close(fd);
 }
 
-static void test_calls_behind_one_that_waits_wait_too(void **state)
+TEST(test_calls_behind_one_that_waits_wait_too)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = ask_for_switchover();
     say(fd, "GET /history HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -913,11 +884,10 @@ static void reply_at_once(struct api_node *asked, uint64_t id)
     api_reply(server, id, 412, "at once");
 }
 
-static void test_a_reply_may_come_from_inside_the_call(void **state)
+TEST(test_a_reply_may_come_from_inside_the_call)
 {
     int fd;
 
-    (void)state;
     node.on_asked = reply_at_once;
     open_server();
     fd = ask_for_switchover();
@@ -927,9 +897,8 @@ static void test_a_reply_may_come_from_inside_the_call(void **state)
     (void)close(fd);
 }
 
-static void test_what_cannot_be_started_is_503(void **state)
+TEST(test_what_cannot_be_started_is_503)
 {
-    (void)state;
     node.refuses = true;
     open_server();
     call_with("POST /switchover", "{\"leader\": \"n1\"}");
@@ -938,11 +907,10 @@ static void test_what_cannot_be_started_is_503(void **state)
     assert_int_equal(answer.code, 503);
 }
 
-static void test_who_has_hung_up_is_forgotten(void **state)
+TEST(test_who_has_hung_up_is_forgotten)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = ask_for_switchover();
     (void)close(fd);
@@ -971,11 +939,10 @@ static void say_patch(int fd, const char *header, const char *body)
     say(fd, text);
 }
 
-static void test_a_new_configuration_is_shown_when_it_is_decided(void **state)
+TEST(test_a_new_configuration_is_shown_when_it_is_decided)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -999,11 +966,10 @@ static void test_a_new_configuration_is_shown_when_it_is_decided(void **state)
 }
 
 /* Each caller names only what it wants to change, so nothing is lost. */
-static void test_two_changes_of_the_configuration_at_the_same_time_both_succeed(void **state)
+TEST(test_two_changes_of_the_configuration_at_the_same_time_both_succeed)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -1026,9 +992,8 @@ static void test_two_changes_of_the_configuration_at_the_same_time_both_succeed(
     (void)close(fd);
 }
 
-static void test_without_a_reply_the_status_is_unknown(void **state)
+TEST(test_without_a_reply_the_status_is_unknown)
 {
-    (void)state;
     api_node_be_standby(&node);
     open_server();
     call("POST /reinitialize");
@@ -1037,12 +1002,11 @@ static void test_without_a_reply_the_status_is_unknown(void **state)
     assert_true(text_starts_with(answer.body, "status unknown"));
 }
 
-static void test_only_so_many_may_wait(void **state)
+TEST(test_only_so_many_may_wait)
 {
     static int fds[64];
     int fd;
 
-    (void)state;
     open_server();
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         fds[i] = ask_for_switchover();
@@ -1061,13 +1025,12 @@ static void test_only_so_many_may_wait(void **state)
 }
 
 /* What one node sends is what the other one gets. */
-static void test_a_call_that_another_node_passed_on_is_answered_to_it(void **state)
+TEST(test_a_call_that_another_node_passed_on_is_answered_to_it)
 {
     static const char call_text[] =
         "{\"id\":\"00000000000000ab\",\"method\":\"POST\",\"path\":\"%s\",\"text\":\"\"}";
     char text[256];
 
-    (void)state;
     open_server();
     (void)snprintf(text, sizeof text, call_text, "/restart");
     api_passed(server, API_NODE_N2, text, strlen(text));
@@ -1087,12 +1050,11 @@ static void test_a_call_that_another_node_passed_on_is_answered_to_it(void **sta
     assert_int_equal(node.local_count, 1);
 }
 
-static void test_the_answer_of_another_node_is_passed_on(void **state)
+TEST(test_the_answer_of_another_node_is_passed_on)
 {
     char text[256];
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     listen_to(fd);
@@ -1113,11 +1075,10 @@ static void test_the_answer_of_another_node_is_passed_on(void **state)
     assert_int_equal(answer.code, 503);
 }
 
-static void test_who_waits_is_told_when_the_server_ends(void **state)
+TEST(test_who_waits_is_told_when_the_server_ends)
 {
     int fd;
 
-    (void)state;
     open_server();
     fd = ask_for_switchover();
     close_server();
@@ -1129,13 +1090,12 @@ static void test_who_waits_is_told_when_the_server_ends(void **state)
 
 /* Opening. */
 
-static void test_an_address_in_use_is_refused(void **state)
+TEST(test_an_address_in_use_is_refused)
 {
     struct api_server *second = NULL;
     struct conf conf;
     struct err err;
 
-    (void)state;
     open_server();
     conf = node.conf;
     conf.restapi.listen.port = api_server_port(server);
@@ -1212,13 +1172,12 @@ static void know_health_later(void *owner, struct ha_health *health)
     health->primary = health->primary && asked_for_health++ > 0;
 }
 
-static void test_callers_wait_while_the_daemon_is_replaced(void **state)
+TEST(test_callers_wait_while_the_daemon_is_replaced)
 {
     struct api_ops ops = api_node_ops;
     struct err err;
     int fd;
 
-    (void)state;
     node.conf.restapi.listen.port = lose_a_daemon("127.0.0.1");
     fd = dial_port(node.conf.restapi.listen.port);
     say(fd, "GET /primary HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -1248,13 +1207,12 @@ static void be_fed_later(void *owner, struct ha_health *health)
     };
 }
 
-static void test_callers_wait_until_a_new_daemon_knows_that_its_replica_gets_wal(void **state)
+TEST(test_callers_wait_until_a_new_daemon_knows_that_its_replica_gets_wal)
 {
     struct api_ops ops = api_node_ops;
     struct err err;
     int fd;
 
-    (void)state;
     node.conf.restapi.listen.port = lose_a_daemon("127.0.0.1");
     fd = dial_port(node.conf.restapi.listen.port);
     say(fd, "GET /replica HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -1269,9 +1227,8 @@ static void test_callers_wait_until_a_new_daemon_knows_that_its_replica_gets_wal
     (void)close(fd);
 }
 
-static void test_the_next_daemon_may_have_another_address(void **state)
+TEST(test_the_next_daemon_may_have_another_address)
 {
-    (void)state;
     node.conf.restapi.listen.port = lose_a_daemon("0.0.0.0");
     text_copy_cut(node.conf.restapi.listen.host, sizeof node.conf.restapi.listen.host, "127.0.0.1");
     kept_take();
@@ -1280,11 +1237,10 @@ static void test_the_next_daemon_may_have_another_address(void **state)
     assert_int_equal(answer.code, 200);
 }
 
-static void test_several_addresses_are_listened_on(void **state)
+TEST(test_several_addresses_are_listened_on)
 {
     struct err err;
 
-    (void)state;
     text_copy_cut(
         node.conf.restapi.listen.host, sizeof node.conf.restapi.listen.host, "127.0.0.1,127.0.0.2");
     open_server();
@@ -1400,22 +1356,20 @@ static void make_files(void)
     node.conf.restapi.keyfile = tls.key;
 }
 
-static int set_up_tls(void **state)
+static void set_up_tls(void)
 {
-    (void)set_up(state);
+    set_up();
     make_files();
-    return 0;
 }
 
-static int tear_down_tls(void **state)
+static void tear_down_tls(void)
 {
-    (void)tear_down(state);
+    tear_down();
     drop_identity(&tls.root);
     drop_identity(&tls.server);
     drop_identity(&tls.client);
     drop_identity(&tls.stranger);
     test_dir_remove(tls.dir);
-    return 0;
 }
 
 static bool again(ssize_t rc)
@@ -1520,11 +1474,10 @@ static int call_tls(const char *head, const struct identity *id)
     return call_tls_with(head, credentials);
 }
 
-static void test_https_is_spoken_where_there_is_a_certificate(void **state)
+TEST_WITH(test_https_is_spoken_where_there_is_a_certificate, set_up_tls, tear_down_tls)
 {
     int fd;
 
-    (void)state;
     open_server();
     assert_int_equal(call_tls("GET /primary", NULL), 200);
     assert_int_equal(call_tls("POST /reload", NULL), 202);
@@ -1537,9 +1490,8 @@ static void test_https_is_spoken_where_there_is_a_certificate(void **state)
     assert_int_equal(call_tls("GET /primary", NULL), 200);
 }
 
-static void test_optional_certificates_are_for_changes(void **state)
+TEST_WITH(test_optional_certificates_are_for_changes, set_up_tls, tear_down_tls)
 {
-    (void)state;
     node.conf.restapi.cafile = tls.authority;
     node.conf.restapi.verify_client = CONF_VERIFY_OPTIONAL;
     open_server();
@@ -1549,9 +1501,8 @@ static void test_optional_certificates_are_for_changes(void **state)
     assert_int_equal(call_tls("POST /reload", &tls.stranger), 403);
 }
 
-static void test_required_certificates_are_for_everything(void **state)
+TEST_WITH(test_required_certificates_are_for_everything, set_up_tls, tear_down_tls)
 {
-    (void)state;
     node.conf.restapi.cafile = tls.authority;
     node.conf.restapi.verify_client = CONF_VERIFY_REQUIRED;
     open_server();
@@ -1572,7 +1523,7 @@ static void make_caller(
         id->certificate, signer->certificate, signer->key, GNUTLS_DIG_SHA256, 0));
 }
 
-static void test_a_certificate_must_be_that_of_a_client_or_of_a_member(void **state)
+TEST_WITH(test_a_certificate_must_be_that_of_a_client_or_of_a_member, set_up_tls, tear_down_tls)
 {
     static const struct {
         const char *purpose;
@@ -1592,7 +1543,6 @@ static void test_a_certificate_must_be_that_of_a_client_or_of_a_member(void **st
     struct cluster_member *member = &node.view.members[1].member;
     char path[TEST_PATH_SIZE];
 
-    (void)state;
     text_copy_cut(member->api_url, sizeof member->api_url, "https://n2.db.example:8008/patroni");
     test_path(path, tls.dir, "ctl.crt");
     node.conf.restapi.cafile = tls.authority;
@@ -1625,7 +1575,8 @@ static void test_a_certificate_must_be_that_of_a_client_or_of_a_member(void **st
     node.conf.ctl.certfile = NULL;
 }
 
-static void test_old_versions_of_tls_are_spoken_only_if_the_settings_name_them(void **state)
+TEST_WITH(
+    test_old_versions_of_tls_are_spoken_only_if_the_settings_name_them, set_up_tls, tear_down_tls)
 {
     static const struct {
         const char *ciphers;
@@ -1639,7 +1590,6 @@ static void test_old_versions_of_tls_are_spoken_only_if_the_settings_name_them(v
         {"NORMAL:+VERS-TLS1.1", "NORMAL:-VERS-ALL:+VERS-TLS1.1", 200},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         int code;
 
@@ -1654,9 +1604,8 @@ static void test_old_versions_of_tls_are_spoken_only_if_the_settings_name_them(v
 }
 
 /* The key is looked at before it is used. */
-static void test_a_key_that_takes_long_to_use_is_refused(void **state)
+TEST_WITH(test_a_key_that_takes_long_to_use_is_refused, set_up_tls, tear_down_tls)
 {
-    (void)state;
     node.conf.restapi.cafile = tls.authority;
     node.conf.restapi.verify_client = CONF_VERIFY_OPTIONAL;
     open_server();
@@ -1691,13 +1640,12 @@ static ssize_t send_in_parts(gnutls_transport_ptr_t pointer, const void *bytes, 
 }
 
 /* They come at once, so the socket reports only the first one. */
-static void test_a_message_may_come_in_many_records(void **state)
+TEST_WITH(test_a_message_may_come_in_many_records, set_up_tls, tear_down_tls)
 {
     gnutls_certificate_credentials_t credentials;
     gnutls_session_t session;
     int fd;
 
-    (void)state;
     open_server();
     fd = dial();
     check(gnutls_certificate_allocate_credentials(&credentials));
@@ -1720,11 +1668,10 @@ static void test_a_message_may_come_in_many_records(void **state)
     (void)close(fd);
 }
 
-static void test_a_renewed_certificate_is_shown_after_a_reload(void **state)
+TEST_WITH(test_a_renewed_certificate_is_shown_after_a_reload, set_up_tls, tear_down_tls)
 {
     struct err err;
 
-    (void)state;
     open_server();
     assert_int_equal(call_tls("GET /primary", NULL), 200);
     assert_shown(&tls.server);
@@ -1741,12 +1688,11 @@ static void test_a_renewed_certificate_is_shown_after_a_reload(void **state)
     assert_shown(&tls.server);
 }
 
-static void test_certificates_that_cannot_be_used_are_refused(void **state)
+TEST_WITH(test_certificates_that_cannot_be_used_are_refused, set_up_tls, tear_down_tls)
 {
     char missing[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     test_path(missing, tls.dir, "missing.crt");
     node.conf.restapi.certfile = missing;
     assert_int_equal(
@@ -1757,66 +1703,4 @@ static void test_certificates_that_cannot_be_used_are_refused(void **state)
     assert_int_equal(
         api_server_open(&loop, &api_node_ops, &node, &node.conf, &server, &err), STATUS_INVALID);
     server = NULL;
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-#define TLS(name)  cmocka_unit_test_setup_teardown(name, set_up_tls, tear_down_tls)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_connection_serves_many_calls),
-        TEST(test_calls_sent_in_one_go_are_answered_in_their_order),
-        TEST(test_head_and_options_are_a_status_and_nothing_else),
-        TEST(test_arguments_narrow_a_health_check),
-        TEST(test_a_lost_lease_shows_in_the_very_next_answer),
-        TEST(test_positions_in_the_body_are_not_old),
-        TEST(test_whoever_has_changed_something_sees_it_in_the_next_view),
-        TEST(test_old_clients_are_served_and_sent_away),
-        TEST(test_the_server_says_what_it_is_and_what_it_was_told_to_say),
-        TEST(test_garbage_is_refused_and_the_server_lives),
-        TEST(test_who_hangs_up_in_the_middle_is_forgotten),
-        TEST(test_a_socket_that_a_child_still_has_brings_no_more_events),
-        TEST(test_headers_without_end_are_cut_off),
-        TEST(test_a_head_may_fill_its_limit_and_no_more),
-        TEST(test_a_body_that_is_too_large_is_told_so),
-        TEST(test_a_body_without_end_is_cut_off),
-        TEST(test_a_call_without_a_length_is_411),
-        TEST(test_empty_lines_between_requests_are_skipped),
-        TEST(test_a_body_of_a_get_is_not_taken_for_the_next_call),
-        TEST(test_a_body_is_asked_for_where_the_caller_waits_for_that),
-        TEST(test_changes_want_a_password_and_checks_do_not),
-        TEST(test_without_a_login_nothing_that_was_passed_on_may_change_something),
-        TEST(test_without_a_login_other_users_of_the_machine_may_only_read),
-        TEST(test_a_caller_that_has_hung_up_is_not_taken_for_root),
-        TEST(test_changes_come_from_where_they_may),
-        TEST(test_an_answer_waits_for_its_reply),
-        TEST(test_calls_behind_one_that_waits_wait_too),
-        TEST(test_a_reply_may_come_from_inside_the_call),
-        TEST(test_what_cannot_be_started_is_503),
-        TEST(test_who_has_hung_up_is_forgotten),
-        TEST(test_a_new_configuration_is_shown_when_it_is_decided),
-        TEST(test_two_changes_of_the_configuration_at_the_same_time_both_succeed),
-        TEST(test_without_a_reply_the_status_is_unknown),
-        TEST(test_only_so_many_may_wait),
-        TEST(test_a_call_that_another_node_passed_on_is_answered_to_it),
-        TEST(test_the_answer_of_another_node_is_passed_on),
-        TEST(test_who_waits_is_told_when_the_server_ends),
-        TEST(test_an_address_in_use_is_refused),
-        TEST(test_callers_wait_while_the_daemon_is_replaced),
-        TEST(test_callers_wait_until_a_new_daemon_knows_that_its_replica_gets_wal),
-        TEST(test_the_next_daemon_may_have_another_address),
-        TEST(test_several_addresses_are_listened_on),
-        TLS(test_https_is_spoken_where_there_is_a_certificate),
-        TLS(test_a_renewed_certificate_is_shown_after_a_reload),
-        TLS(test_optional_certificates_are_for_changes),
-        TLS(test_required_certificates_are_for_everything),
-        TLS(test_a_certificate_must_be_that_of_a_client_or_of_a_member),
-        TLS(test_old_versions_of_tls_are_spoken_only_if_the_settings_name_them),
-        TLS(test_a_message_may_come_in_many_records),
-        TLS(test_a_key_that_takes_long_to_use_is_refused),
-        TLS(test_certificates_that_cannot_be_used_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,11 +40,10 @@ static struct show show_of_node(void)
     return api_node_show(&node);
 }
 
-static void test_a_primary_shows_where_it_writes_and_who_reads(void **state)
+TEST(test_a_primary_shows_where_it_writes_and_who_reads)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     expect(
@@ -58,11 +57,10 @@ static void test_a_primary_shows_where_it_writes_and_who_reads(void **state)
         "{\"version\": \"4.1.4\", \"scope\": \"demo\", \"name\": \"n1\"}, " PRODUCT "}");
 }
 
-static void test_a_standby_shows_what_it_has(void **state)
+TEST(test_a_standby_shows_what_it_has)
 {
     struct show show;
 
-    (void)state;
     api_node_be_standby(&node);
     show = show_of_node();
     expect(
@@ -79,11 +77,10 @@ static void test_a_standby_shows_what_it_has(void **state)
     expect_part(show_patroni(&show), "\"replayed_timestamp\": null, \"paused\": true}");
 }
 
-static void test_a_primary_that_lives_on_by_failsafe_mode_says_so(void **state)
+TEST(test_a_primary_that_lives_on_by_failsafe_mode_says_so)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     expect_no_part(show_patroni(&show), "failsafe_mode_is_active");
@@ -91,33 +88,30 @@ static void test_a_primary_that_lives_on_by_failsafe_mode_says_so(void **state)
     expect_part(show_patroni(&show), "\"failsafe_mode_is_active\": true");
 }
 
-static void test_a_postgresql_that_does_not_answer_has_an_unknown_state(void **state)
+TEST(test_a_postgresql_that_does_not_answer_has_an_unknown_state)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     node.facts.sql_ok = false;
     expect_part(show_patroni(&show), "{\"state\": \"unknown\", \"role\": \"primary\", ");
 }
 
-static void test_a_replica_on_the_same_machine_has_no_address(void **state)
+TEST(test_a_replica_on_the_same_machine_has_no_address)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     node.facts.replicas[0].client_address[0] = '\0';
     expect_part(show_patroni(&show), "\"client_addr\": null, ");
 }
 
-static void test_a_node_without_postgresql_shows_the_short_form(void **state)
+TEST(test_a_node_without_postgresql_shows_the_short_form)
 {
     struct show show;
 
-    (void)state;
     api_node_be_new(&node);
     show = show_of_node();
     expect(
@@ -132,11 +126,10 @@ static void test_a_node_without_postgresql_shows_the_short_form(void **state)
     expect_part(show_patroni(&show), "\"state\": \"starting\"");
 }
 
-static void test_what_is_unusual_shows(void **state)
+TEST(test_what_is_unusual_shows)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     node.health.paused = true;
@@ -158,11 +151,10 @@ static void test_what_is_unusual_shows(void **state)
     expect_no_part(show_patroni(&show), "tags");
 }
 
-static void test_texts_that_are_not_utf8_do_not_spoil_the_rest(void **state)
+TEST(test_texts_that_are_not_utf8_do_not_spoil_the_rest)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     text_copy_cut(
@@ -171,11 +163,10 @@ static void test_texts_that_are_not_utf8_do_not_spoil_the_rest(void **state)
     expect_part(show_patroni(&show), "\"application_name\": \"m?ller\"");
 }
 
-static void test_the_cluster_as_others_list_it(void **state)
+TEST(test_the_cluster_as_others_list_it)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     node.view.member_count = 2;
@@ -190,14 +181,13 @@ static void test_the_cluster_as_others_list_it(void **state)
         "\"demo\", \"system_identifier\": \"7415036829190013573\", ");
 }
 
-static void test_a_silent_member_is_unknown_unless_it_said_goodbye(void **state)
+TEST(test_a_silent_member_is_unknown_unless_it_said_goodbye)
 {
     static const char lag_unknown[] =
         "\"receive_lsn\": \"unknown\", \"receive_lag\": \"unknown\", \"replay_lsn\": "
         "\"unknown\", \"replay_lag\": \"unknown\", \"lsn\": \"unknown\", \"lag\": 83886176}";
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     node.view.members[1].fresh = false;
@@ -213,7 +203,7 @@ static void test_a_silent_member_is_unknown_unless_it_said_goodbye(void **state)
 }
 
 /* check_patroni needs `timeline` and `lag` of each replica, and Pigsty casts both to numbers. */
-static void test_clients_of_patroni_find_numbers_whatever_became_of_a_member(void **state)
+TEST(test_clients_of_patroni_find_numbers_whatever_became_of_a_member)
 {
     static const struct {
         uint32_t place;
@@ -232,7 +222,6 @@ static void test_clients_of_patroni_find_numbers_whatever_became_of_a_member(voi
         {1, true,  false, false, false, "unknown",   -1, -1      },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct ha_member_view *member = &node.view.members[cases[i].place];
         const char *shown_state = NULL;
@@ -269,14 +258,13 @@ static void test_clients_of_patroni_find_numbers_whatever_became_of_a_member(voi
     }
 }
 
-static void test_the_list_has_no_escape_that_copy_would_spoil(void **state)
+TEST(test_the_list_has_no_escape_that_copy_would_spoil)
 {
     static const char problem[] = "\"n2\" has C:\\new\n\t\x01";
     struct show show;
     json_t *root;
     char *text;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     text_copy_cut(node.view.problem, sizeof node.view.problem, problem);
@@ -290,12 +278,11 @@ static void test_the_list_has_no_escape_that_copy_would_spoil(void **state)
     free(text);
 }
 
-static void test_a_scheduled_restart_shows_with_its_conditions(void **state)
+TEST(test_a_scheduled_restart_shows_with_its_conditions)
 {
     struct ha_status *status = &node.view.members[0].status;
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     assert_true(node.view.members[0].self);
@@ -316,12 +303,11 @@ static void test_a_scheduled_restart_shows_with_its_conditions(void **state)
         "\"timeout\": 90}");
 }
 
-static void test_what_members_are_and_do_shows_in_the_list(void **state)
+TEST(test_what_members_are_and_do_shows_in_the_list)
 {
     struct ha_member_view *second = &node.view.members[1];
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     second->status.streaming = false;
@@ -342,12 +328,11 @@ static void test_what_members_are_and_do_shows_in_the_list(void **state)
     expect_part(show_cluster(&show), "\"role\": \"witness\"");
 }
 
-static void test_what_is_wrong_and_what_helps_shows_in_the_list(void **state)
+TEST(test_what_is_wrong_and_what_helps_shows_in_the_list)
 {
     struct ha_member_view *second = &node.view.members[1];
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     expect_no_part(show_cluster(&show), "problem");
@@ -378,12 +363,11 @@ static void test_what_is_wrong_and_what_helps_shows_in_the_list(void **state)
         show_cluster(&show), "start \\u0022n1\\u0022; no connection to 10.0.0.4:2222 (closed)\"");
 }
 
-static void test_a_scheduled_switchover_shows_with_the_cluster(void **state)
+TEST(test_a_scheduled_switchover_shows_with_the_cluster)
 {
     struct cluster_request *request = &node.cluster.request;
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     *request = (struct cluster_request){
@@ -402,11 +386,10 @@ static void test_a_scheduled_switchover_shows_with_the_cluster(void **state)
         "\"from\": \"n1\"}");
 }
 
-static void test_a_new_ttl_shows_until_it_counts(void **state)
+TEST(test_a_new_ttl_shows_until_it_counts)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     expect_no_part(show_cluster(&show), "ttl_change");
@@ -419,14 +402,13 @@ static void test_a_new_ttl_shows_until_it_counts(void **state)
         "\"ttl_change\": {\"from_ms\": 30000, \"to_ms\": 2000, \"within_ms\": 30");
 }
 
-static void test_a_raised_ttl_shows_as_a_whole_and_between_its_steps(void **state)
+TEST(test_a_raised_ttl_shows_as_a_whole_and_between_its_steps)
 {
     static const char whole[] =
         "{\"from_ms\": 2000, \"to_ms\": 4000, \"within_ms\": 4040, \"wanted_ms\": 10000, "
         "\"wanted_within_ms\": 22220, \"steps_left\": 3}";
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     node.cluster.config_version = 2;
@@ -440,11 +422,10 @@ static void test_a_raised_ttl_shows_as_a_whole_and_between_its_steps(void **stat
     expect_no_part(show_cluster(&show), "ttl_change");
 }
 
-static void test_history_lists_changes_of_timeline(void **state)
+TEST(test_history_lists_changes_of_timeline)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     expect(
@@ -454,11 +435,10 @@ static void test_history_lists_changes_of_timeline(void **state)
     expect(show_history(&show), "[]");
 }
 
-static void test_the_failsafe_members_are_those_with_postgresql(void **state)
+TEST(test_the_failsafe_members_are_those_with_postgresql)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     node.view.members[2].member.witness = true;
@@ -467,13 +447,12 @@ static void test_the_failsafe_members_are_those_with_postgresql(void **state)
         "{\"n1\": \"http://10.0.0.1:8008/patroni\", \"n2\": \"http://10.0.0.2:8008/patroni\"}");
 }
 
-static void test_the_state_tells_the_rings_and_the_protocol(void **state)
+TEST(test_the_state_tells_the_rings_and_the_protocol)
 {
     struct show show;
     json_t *root;
     char *text;
 
-    (void)state;
     api_node_init(&node);
     show = show_of_node();
     node.cluster.request = (struct cluster_request){
@@ -532,13 +511,12 @@ static void test_the_state_tells_the_rings_and_the_protocol(void **state)
     json_decref(root);
 }
 
-static void test_the_state_of_a_new_node_is_whole(void **state)
+TEST(test_the_state_of_a_new_node_is_whole)
 {
     struct show show;
     json_t *root;
     char *text;
 
-    (void)state;
     api_node_be_new(&node);
     show = show_of_node();
     text = show_state_text(&show);
@@ -547,34 +525,4 @@ static void test_the_state_of_a_new_node_is_whole(void **state)
     assert_true(json_is_null(json_object_get(root, "request")));
     free(text);
     json_decref(root);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_primary_shows_where_it_writes_and_who_reads),
-        cmocka_unit_test(test_a_standby_shows_what_it_has),
-        cmocka_unit_test(test_a_primary_that_lives_on_by_failsafe_mode_says_so),
-        cmocka_unit_test(test_a_postgresql_that_does_not_answer_has_an_unknown_state),
-        cmocka_unit_test(test_a_replica_on_the_same_machine_has_no_address),
-        cmocka_unit_test(test_a_node_without_postgresql_shows_the_short_form),
-        cmocka_unit_test(test_what_is_unusual_shows),
-        cmocka_unit_test(test_texts_that_are_not_utf8_do_not_spoil_the_rest),
-        cmocka_unit_test(test_the_cluster_as_others_list_it),
-        cmocka_unit_test(test_a_silent_member_is_unknown_unless_it_said_goodbye),
-        cmocka_unit_test(test_clients_of_patroni_find_numbers_whatever_became_of_a_member),
-        cmocka_unit_test(test_the_list_has_no_escape_that_copy_would_spoil),
-        cmocka_unit_test(test_a_scheduled_restart_shows_with_its_conditions),
-        cmocka_unit_test(test_what_members_are_and_do_shows_in_the_list),
-        cmocka_unit_test(test_what_is_wrong_and_what_helps_shows_in_the_list),
-        cmocka_unit_test(test_a_scheduled_switchover_shows_with_the_cluster),
-        cmocka_unit_test(test_a_new_ttl_shows_until_it_counts),
-        cmocka_unit_test(test_a_raised_ttl_shows_as_a_whole_and_between_its_steps),
-        cmocka_unit_test(test_history_lists_changes_of_timeline),
-        cmocka_unit_test(test_the_failsafe_members_are_those_with_postgresql),
-        cmocka_unit_test(test_the_state_tells_the_rings_and_the_protocol),
-        cmocka_unit_test(test_the_state_of_a_new_node_is_whole),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ static int listen_somewhere(struct sockaddr_in *address)
     return fd;
 }
 
-static void test_the_user_of_a_local_program_is_found(void **state)
+TEST(test_the_user_of_a_local_program_is_found)
 {
     struct sockaddr_in address;
     const int listener = listen_somewhere(&address);
@@ -29,7 +29,6 @@ static void test_the_user_of_a_local_program_is_found(void **state)
     uint32_t uid = 4711;
     int fd;
 
-    (void)state;
     assert_int_equal(connect(caller, (struct sockaddr *)&address, sizeof address), 0);
     fd = accept(listener, NULL, NULL);
     assert_true(user_find_peer(fd, &uid));
@@ -43,7 +42,7 @@ static void test_the_user_of_a_local_program_is_found(void **state)
  * Behind a router that gives every caller an address of this machine, the other end is elsewhere. A
  * caller can choose its port, and here it is one at which a program of this machine listens.
  */
-static void test_a_listener_at_the_port_of_the_caller_is_not_the_caller(void **state)
+TEST(test_a_listener_at_the_port_of_the_caller_is_not_the_caller)
 {
     struct sockaddr_in address;
     const int listener = listen_somewhere(&address);
@@ -51,21 +50,10 @@ static void test_a_listener_at_the_port_of_the_caller_is_not_the_caller(void **s
     const int yes = 1;
     uint32_t uid;
 
-    (void)state;
     /* A socket under repair is connected at once, and nobody hears of it. */
     assert_int_equal(setsockopt(fd, IPPROTO_TCP, TCP_REPAIR, &yes, sizeof yes), 0);
     assert_int_equal(connect(fd, (struct sockaddr *)&address, sizeof address), 0);
     assert_false(user_find_peer(fd, &uid));
     (void)close(fd);
     (void)close(listener);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_user_of_a_local_program_is_found),
-        cmocka_unit_test(test_a_listener_at_the_port_of_the_caller_is_not_the_caller),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,12 +36,11 @@ static enum status parse(const char *json, struct backups *backups, struct err *
     return backups_parse(json, strlen(json), backups, err);
 }
 
-static void test_backups_of_both_databases_of_a_stanza_are_read(void **state)
+TEST(test_backups_of_both_databases_of_a_stanza_are_read)
 {
     struct backups found;
     struct err err;
 
-    (void)state;
     assert_int_equal(
         parse(HEAD ITEM(1, "full") "," ITEM(2, "full") "," ITEM(2, "diff") TAIL, &found, &err),
         STATUS_OK);
@@ -59,7 +58,7 @@ static void test_backups_of_both_databases_of_a_stanza_are_read(void **state)
     backups_free(&found);
 }
 
-static void test_annotations_and_the_size_of_a_segment_are_read(void **state)
+TEST(test_annotations_and_the_size_of_a_segment_are_read)
 {
     static const char json[] = HEAD
         "{annotation: {pgbaton-cluster: '000000ab', pgbaton-node: n2, pgbaton-reason: repair,"
@@ -69,7 +68,6 @@ static void test_annotations_and_the_size_of_a_segment_are_read(void **state)
     struct backups found;
     struct err err;
 
-    (void)state;
     assert_int_equal(parse(json, &found, &err), STATUS_OK);
     assert_int_equal(found.segment_bytes, 1 << 20);
     assert_int_equal(found.items[0].cluster, 0xab);
@@ -79,14 +77,42 @@ static void test_annotations_and_the_size_of_a_segment_are_read(void **state)
     backups_free(&found);
 }
 
-static void test_thousands_of_backups_are_read(void **state)
+TEST(test_a_missing_passphrase_is_named)
+{
+    static const char output[] =
+        "[{\"cipher\":\"none\",\"repo\":[{\"cipher\":\"none\",\"key\":2,\"status\":{\"code\":99,"
+        "\"message\":\"[FormatError] unable to load info file:\\nFormatError: key/value found "
+        "outside of section at line 1: Salted__\x93\x01\xff\"}}]}]";
+    struct backups found;
+    struct err err;
+
+    assert_int_equal(backups_parse(output, strlen(output), &found, &err), STATUS_IO);
+    assert_non_null(strstr(err.text, "repo2-cipher-pass"));
+}
+
+TEST(test_a_file_counts_as_sent_only_if_just_the_other_repositories_refuse)
+{
+    static const char some[] = "ERROR: [104]: archive-push command encountered error(s):\n"
+                               "       repo1: [FileOpenError] unable to load info file\n"
+                               "       repo3: [FileWriteError] No space left on device\n";
+    char why[256];
+
+    assert_false(backups_find_refusal(104, some, 2, why, sizeof why));
+    assert_true(backups_find_refusal(104, some, 3, why, sizeof why));
+    assert_string_equal(why, "[FileWriteError] No space left on device");
+    assert_true(backups_find_refusal(143, some, 2, why, sizeof why));
+    assert_true(backups_find_refusal(104, "ERROR: [104]: other words\n", 2, why, sizeof why));
+    /* archive-push-queue-max has dropped it. */
+    assert_true(backups_find_refusal(0, "WARN: dropped WAL file\n", 2, why, sizeof why));
+}
+
+TEST(test_thousands_of_backups_are_read)
 {
     char *json = malloc(BACKUPS_JSON_MAX);
     struct backups found;
     struct text text;
     struct err err;
 
-    (void)state;
     text_init(&text, json, BACKUPS_JSON_MAX);
     text_add(&text, HEAD ITEM(2, "full"));
     for (int i = 1; i < 3000; i++) {
@@ -99,13 +125,12 @@ static void test_thousands_of_backups_are_read(void **state)
     free(json);
 }
 
-static void test_a_repository_that_cannot_be_read_is_not_an_empty_one(void **state)
+TEST(test_a_repository_that_cannot_be_read_is_not_an_empty_one)
 {
     static const char *const odd[] = {"", "[]", "[{}]", "{", "[1]", HEAD "{}" TAIL};
     struct backups found;
     struct err err;
 
-    (void)state;
     assert_int_equal(parse("[{\"status\":{\"code\":1}}]", &found, &err), STATUS_OK);
     assert_int_equal(backups_owner(&found, &daily, 1), BACKUPS_NOBODYS);
     assert_int_equal(
@@ -120,11 +145,10 @@ static void test_a_repository_that_cannot_be_read_is_not_an_empty_one(void **sta
     }
 }
 
-static void test_the_stanza_of_another_database_is_taken_over_only_after_an_upgrade(void **state)
+TEST(test_the_stanza_of_another_database_is_taken_over_only_after_an_upgrade)
 {
     const struct backups found = {.has_stanza = true, .system_id = 71};
 
-    (void)state;
     assert_int_equal(backups_owner(&found, &daily, 71), BACKUPS_OURS);
     assert_int_equal(backups_owner(&found, &daily, 72), BACKUPS_FOREIGN);
     assert_int_equal(
@@ -142,13 +166,12 @@ static struct backups_item made(uint64_t start_ms, uint64_t stop_ms, bool is_ful
         .stop_wall_ms = BEGIN + stop_ms};
 }
 
-static void test_a_backup_is_due_from_its_time_until_it_is_made(void **state)
+TEST(test_a_backup_is_due_from_its_time_until_it_is_made)
 {
     struct backups_item item = made(HOUR_MS, HOUR_MS, true);
     struct backups found = {.items = &item};
     const uint64_t next_ms = BEGIN + DAY_MS + 2 * HOUR_MS;
 
-    (void)state;
     assert_int_equal(backups_due_wall_ms(&found, &daily, BEGIN), 0);
     assert_false(backups_are_overdue(&found, &daily, BEGIN));
     found.count = 1;
@@ -164,14 +187,13 @@ static void test_a_backup_is_due_from_its_time_until_it_is_made(void **state)
     assert_int_equal(backups_due_wall_ms(&found, &daily, BEGIN), BEGIN);
 }
 
-static void test_only_the_schedule_asks_for_a_further_full_backup(void **state)
+TEST(test_only_the_schedule_asks_for_a_further_full_backup)
 {
     struct backups_item items[] = {
         made(3 * HOUR_MS, 4 * HOUR_MS, true),
         made(5 * DAY_MS + 2 * HOUR_MS, 5 * DAY_MS + 3 * HOUR_MS, false)};
     struct backups found = {.items = items};
 
-    (void)state;
     assert_true(backups_want_full(&found, &daily, BEGIN));
     found.count = 2;
     assert_false(backups_want_full(&found, &daily, BEGIN + 6 * DAY_MS + 2 * HOUR_MS));
@@ -180,13 +202,12 @@ static void test_only_the_schedule_asks_for_a_further_full_backup(void **state)
     assert_true(backups_want_full(&found, &daily, BEGIN + 7 * DAY_MS + 2 * HOUR_MS));
 }
 
-static void test_a_restore_asks_for_a_backup_and_puts_the_expiry_off(void **state)
+TEST(test_a_restore_asks_for_a_backup_and_puts_the_expiry_off)
 {
     static const char history[] =
         "1\t0/5000000\tno recovery target specified\n" BACKUPS_RESTORED "3 at 1000\n"
         "2\t0/9000000\tbefore 2026-03-01 12:00:00+00\n";
 
-    (void)state;
     assert_true(backups_lead_to(&(struct backups_item){.timeline = 1}, 1, ""));
     assert_true(
         backups_lead_to(&(struct backups_item){.timeline = 2, .stop_lsn = 0x9000000}, 4, history));
@@ -198,12 +219,11 @@ static void test_a_restore_asks_for_a_backup_and_puts_the_expiry_off(void **stat
     assert_true(backups_may_expire(history, 7 * DAY_MS + 1000));
 }
 
-static void test_a_warning_in_front_of_the_answer_is_skipped(void **state)
+TEST(test_a_warning_in_front_of_the_answer_is_skipped)
 {
     struct backups found;
     struct err err;
 
-    (void)state;
     assert_int_equal(
         parse(
             "P00   WARN: configuration file contains invalid option 'x'\n" HEAD ITEM(2, "full")
@@ -214,7 +234,7 @@ static void test_a_warning_in_front_of_the_answer_is_skipped(void **state)
     backups_free(&found);
 }
 
-static void test_a_backup_of_cron_does_not_serve_the_slot_of_a_full_one(void **state)
+TEST(test_a_backup_of_cron_does_not_serve_the_slot_of_a_full_one)
 {
     const uint64_t slot_ms = 7 * DAY_MS + 2 * HOUR_MS;
     struct backups_item items[] = {
@@ -222,7 +242,6 @@ static void test_a_backup_of_cron_does_not_serve_the_slot_of_a_full_one(void **s
     const struct backups found = {.count = 2, .items = items};
     const uint64_t now_ms = BEGIN + slot_ms + HOUR_MS;
 
-    (void)state;
     assert_int_equal(backups_due_wall_ms(&found, &daily, now_ms), BEGIN + slot_ms);
     assert_true(backups_want_full(&found, &daily, now_ms));
     assert_false(backups_full_is_overdue(&found, &daily, now_ms));
@@ -231,55 +250,4 @@ static void test_a_backup_of_cron_does_not_serve_the_slot_of_a_full_one(void **s
     /* The schedule has made that one itself, when full_every was still longer. */
     items[1].is_scheduled = true;
     assert_int_equal(backups_due_wall_ms(&found, &daily, now_ms), BEGIN + slot_ms + DAY_MS);
-}
-
-static void test_a_missing_passphrase_is_named(void **state)
-{
-    static const char output[] =
-        "[{\"cipher\":\"none\",\"repo\":[{\"cipher\":\"none\",\"key\":2,\"status\":{\"code\":99,"
-        "\"message\":\"[FormatError] unable to load info file:\\nFormatError: key/value found "
-        "outside of section at line 1: Salted__\x93\x01\xff\"}}]}]";
-    struct backups found;
-    struct err err;
-
-    (void)state;
-    assert_int_equal(backups_parse(output, strlen(output), &found, &err), STATUS_IO);
-    assert_non_null(strstr(err.text, "repo2-cipher-pass"));
-}
-
-static void test_a_file_counts_as_sent_only_if_just_the_other_repositories_refuse(void **state)
-{
-    static const char some[] = "ERROR: [104]: archive-push command encountered error(s):\n"
-                               "       repo1: [FileOpenError] unable to load info file\n"
-                               "       repo3: [FileWriteError] No space left on device\n";
-    char why[256];
-
-    (void)state;
-    assert_false(backups_find_refusal(104, some, 2, why, sizeof why));
-    assert_true(backups_find_refusal(104, some, 3, why, sizeof why));
-    assert_string_equal(why, "[FileWriteError] No space left on device");
-    assert_true(backups_find_refusal(143, some, 2, why, sizeof why));
-    assert_true(backups_find_refusal(104, "ERROR: [104]: other words\n", 2, why, sizeof why));
-    /* archive-push-queue-max has dropped it. */
-    assert_true(backups_find_refusal(0, "WARN: dropped WAL file\n", 2, why, sizeof why));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_backups_of_both_databases_of_a_stanza_are_read),
-        cmocka_unit_test(test_annotations_and_the_size_of_a_segment_are_read),
-        cmocka_unit_test(test_a_missing_passphrase_is_named),
-        cmocka_unit_test(test_a_file_counts_as_sent_only_if_just_the_other_repositories_refuse),
-        cmocka_unit_test(test_thousands_of_backups_are_read),
-        cmocka_unit_test(test_a_repository_that_cannot_be_read_is_not_an_empty_one),
-        cmocka_unit_test(test_the_stanza_of_another_database_is_taken_over_only_after_an_upgrade),
-        cmocka_unit_test(test_a_backup_is_due_from_its_time_until_it_is_made),
-        cmocka_unit_test(test_only_the_schedule_asks_for_a_further_full_backup),
-        cmocka_unit_test(test_a_restore_asks_for_a_backup_and_puts_the_expiry_off),
-        cmocka_unit_test(test_a_warning_in_front_of_the_answer_is_skipped),
-        cmocka_unit_test(test_a_backup_of_cron_does_not_serve_the_slot_of_a_full_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -53,44 +53,30 @@ static void reach_the_unreachable(void)
     UNREACHABLE();
 }
 
-static void test_what_holds_is_passed_in_silence(void **state)
+TEST(test_what_holds_is_passed_in_silence)
 {
     char said[256];
     const int status = run_child(assert_true_things, said, sizeof said);
 
-    (void)state;
     assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 0);
     assert_string_equal(said, "");
 }
 
-static void test_what_does_not_hold_ends_the_process_and_says_where(void **state)
+TEST(test_what_does_not_hold_ends_the_process_and_says_where)
 {
     char said[256];
     const int status = run_child(assert_false_things, said, sizeof said);
 
-    (void)state;
     assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
     assert_non_null(strstr(said, __FILE__));
     assert_non_null(strstr(said, "assertion failed: 1 + 1 == 3\n"));
 }
 
-static void test_the_unreachable_ends_the_process(void **state)
+TEST(test_the_unreachable_ends_the_process)
 {
     char said[256];
     const int status = run_child(reach_the_unreachable, said, sizeof said);
 
-    (void)state;
     assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
     assert_non_null(strstr(said, "unreachable"));
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_holds_is_passed_in_silence),
-        cmocka_unit_test(test_what_does_not_hold_ends_the_process_and_says_where),
-        cmocka_unit_test(test_the_unreachable_ends_the_process),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,25 +15,23 @@
 static char dir[TEST_PATH_SIZE];
 static struct authority_wish wish;
 
-static int begin(void **state)
+static void begin(void)
 {
     struct err err;
 
-    (void)state;
     test_dir_make(dir);
     wish = (struct authority_wish){.subject = "n1", .names = "n1\n10.0.0.1\nfd00::1\nn1\n"};
     test_path(wish.authority_file, dir, "ca.crt");
     test_path(wish.node_file, dir, "node.pem");
     test_ok(authority_make_secret(wish.secret, &err), &err);
-    return 0;
 }
 
-static int end(void **state)
+static void end(void)
 {
-    (void)state;
     test_dir_remove(dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(begin, end);
 
 static bool succeeds(const char *command)
 {
@@ -64,12 +62,11 @@ static bool keep(uint64_t wall_ms)
     return change != NULL;
 }
 
-static void test_a_certificate_has_the_names_of_its_node_and_no_others(void **state)
+TEST(test_a_certificate_has_the_names_of_its_node_and_no_others)
 {
     const uint64_t now_ms = clock_wall_ms();
     struct stat info;
 
-    (void)state;
     assert_true(keep(now_ms));
     assert_false(keep(now_ms));
     assert_true(is_valid(now_ms, "-verify_hostname n1"));
@@ -87,12 +84,11 @@ static void test_a_certificate_has_the_names_of_its_node_and_no_others(void **st
     assert_true(is_valid(now_ms, "-verify_hostname db"));
 }
 
-static void test_it_is_renewed_in_time_and_also_after_its_end(void **state)
+TEST(test_it_is_renewed_in_time_and_also_after_its_end)
 {
     const uint64_t now_ms = clock_wall_ms();
     const uint64_t due_ms = now_ms + ((AUTHORITY_LIFE_DAYS - AUTHORITY_RENEWAL_DAYS) * DAY_MS);
 
-    (void)state;
     assert_true(keep(now_ms));
     assert_false(keep(due_ms - DAY_MS));
     assert_false(is_valid(now_ms + (400 * DAY_MS), ""));
@@ -102,11 +98,10 @@ static void test_it_is_renewed_in_time_and_also_after_its_end(void **state)
     assert_true(is_valid(now_ms + (9000 * DAY_MS), ""));
 }
 
-static void test_no_wrong_clock_gives_a_certificate_that_others_refuse(void **state)
+TEST(test_no_wrong_clock_gives_a_certificate_that_others_refuse)
 {
     const uint64_t now_ms = clock_wall_ms();
 
-    (void)state;
     assert_true(keep(DAY_MS)); /* Its first boot is in 1970. */
     assert_true(is_valid(now_ms, ""));
     assert_true(succeeds("rm node.pem"));
@@ -119,14 +114,13 @@ static void test_no_wrong_clock_gives_a_certificate_that_others_refuse(void **st
     assert_true(is_valid(now_ms + (3000 * DAY_MS), "-verify_hostname db"));
 }
 
-static void test_damaged_files_are_made_anew(void **state)
+TEST(test_damaged_files_are_made_anew)
 {
     static const char *const damages[] = {
         ": >node.pem", ": >ca.crt", "rm ca.crt", "sed -i '/BEGIN PRIVATE/,$d' node.pem",
         "sed -i '/BEGIN PRIVATE/,$d' node.pem && openssl genpkey -algorithm ed25519 >>node.pem"};
     const uint64_t now_ms = clock_wall_ms();
 
-    (void)state;
     assert_true(keep(now_ms));
     for (size_t i = 0; i < ARRAY_SIZE(damages); i++) {
         assert_true(succeeds(damages[i]));
@@ -135,13 +129,12 @@ static void test_damaged_files_are_made_anew(void **state)
     }
 }
 
-static void test_a_failure_leaves_the_old_certificate(void **state)
+TEST(test_a_failure_leaves_the_old_certificate)
 {
     const uint64_t now_ms = clock_wall_ms();
     const char *change = NULL;
     struct err err;
 
-    (void)state;
     assert_true(keep(now_ms));
     assert_true(succeeds("cp node.pem before && mkdir node.pem.new"));
     assert_int_equal(authority_keep(&wish, now_ms + (300 * DAY_MS), &change, &err), STATUS_IO);
@@ -150,13 +143,12 @@ static void test_a_failure_leaves_the_old_certificate(void **state)
     assert_true(succeeds("cmp node.pem before"));
 }
 
-static void test_only_the_first_authority_signs_and_both_are_trusted(void **state)
+TEST(test_only_the_first_authority_signs_and_both_are_trusted)
 {
     const uint64_t now_ms = clock_wall_ms();
     char first[AUTHORITY_SECRET_SIZE];
     struct err err;
 
-    (void)state;
     assert_true(keep(now_ms));
     assert_true(succeeds("cp node.pem old.pem && cp ca.crt old.crt"));
     test_ok(authority_make_secret(wish.other_secret, &err), &err);
@@ -171,12 +163,11 @@ static void test_only_the_first_authority_signs_and_both_are_trusted(void **stat
 }
 
 /* Clients have stored it. The key was made for this test. */
-static void test_a_secret_always_gives_the_same_authority(void **state)
+TEST(test_a_secret_always_gives_the_same_authority)
 {
     char path[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     text_copy_cut(
         wish.secret, sizeof wish.secret,
         "MHgCAQEEIQC9tWxke22tWW8BmXeXmxoSQODEQcIOIhIju7x+w2BOCKAKBggqhkjOPQMBB6FEA0IABKQHhVDG"
@@ -191,7 +182,7 @@ static void test_a_secret_always_gives_the_same_authority(void **state)
     assert_true(keep(clock_wall_ms()));
 }
 
-static void test_a_secret_that_is_no_key_is_refused(void **state)
+TEST(test_a_secret_that_is_no_key_is_refused)
 {
     char changed[AUTHORITY_SECRET_SIZE];
     char pem[AUTHORITY_PEM_SIZE];
@@ -199,7 +190,6 @@ static void test_a_secret_that_is_no_key_is_refused(void **state)
     struct text text;
     struct err err;
 
-    (void)state;
     memcpy(changed, wish.secret, sizeof changed);
     changed[20] = changed[20] == 'A' ? 'B' : 'A'; /* A typing error in the private part. */
     wish.secret[100] = '\0';
@@ -207,22 +197,4 @@ static void test_a_secret_that_is_no_key_is_refused(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(secrets); i++) {
         assert_int_equal(authority_print(secrets[i], &text, &err), STATUS_INVALID);
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_certificate_has_the_names_of_its_node_and_no_others),
-        TEST(test_it_is_renewed_in_time_and_also_after_its_end),
-        TEST(test_no_wrong_clock_gives_a_certificate_that_others_refuse),
-        TEST(test_damaged_files_are_made_anew),
-        TEST(test_a_failure_leaves_the_old_certificate),
-        TEST(test_only_the_first_authority_signs_and_both_are_trusted),
-        TEST(test_a_secret_always_gives_the_same_authority),
-        TEST(test_a_secret_that_is_no_key_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,23 +18,23 @@ struct world {
     struct err err;
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
 
     test_dir_make(world.dir);
     test_path(world.path, world.dir, "file");
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void write_file(struct world *world, const char *path, const char *text)
 {
@@ -64,9 +64,9 @@ static uint32_t count_entries(const char *dir)
     return count - 2; /* "." and ".." */
 }
 
-static void test_a_file_is_read_whole_or_not_at_all(void **state)
+TEST(test_a_file_is_read_whole_or_not_at_all)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char data[8];
     size_t length = 99;
 
@@ -81,9 +81,9 @@ static void test_a_file_is_read_whole_or_not_at_all(void **state)
     assert_non_null(strstr(world->err.text, world->path));
 }
 
-static void test_a_missing_file_is_not_found(void **state)
+TEST(test_a_missing_file_is_not_found)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char small[8];
     char *data = small;
 
@@ -93,9 +93,9 @@ static void test_a_missing_file_is_not_found(void **state)
     assert_null(data);
 }
 
-static void test_a_directory_cannot_be_read(void **state)
+TEST(test_a_directory_cannot_be_read)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char *data = NULL;
     char small[8];
 
@@ -105,10 +105,10 @@ static void test_a_directory_cannot_be_read(void **state)
 }
 
 /* Around the sizes at which the block grows, and at the limit. */
-static void test_allocating_read_takes_every_size_up_to_its_limit(void **state)
+TEST(test_allocating_read_takes_every_size_up_to_its_limit)
 {
     static const size_t sizes[] = {0, 1, 4095, 4096, 4097, 8191, 8192, 8193, 20000};
-    struct world *world = *state;
+    struct world *world = test_state;
     char *want = malloc(20000);
 
     assert_non_null(want);
@@ -136,9 +136,9 @@ static void test_allocating_read_takes_every_size_up_to_its_limit(void **state)
     free(want);
 }
 
-static void test_allocating_read_takes_files_that_do_not_tell_their_size(void **state)
+TEST(test_allocating_read_takes_files_that_do_not_tell_their_size)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char *data = NULL;
     size_t length = 0;
 
@@ -148,9 +148,9 @@ static void test_allocating_read_takes_files_that_do_not_tell_their_size(void **
     free(data);
 }
 
-static void test_replacing_puts_the_new_file_in_the_place_of_the_old(void **state)
+TEST(test_replacing_puts_the_new_file_in_the_place_of_the_old)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_file(world, world->path, "old and longer");
     write_file(world, world->path, "new");
@@ -160,9 +160,9 @@ static void test_replacing_puts_the_new_file_in_the_place_of_the_old(void **stat
     assert_int_equal(count_entries(world->dir), 1);
 }
 
-static void test_the_mode_is_the_one_asked_for_whatever_the_umask(void **state)
+TEST(test_the_mode_is_the_one_asked_for_whatever_the_umask)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const mode_t old_mask = umask(0077);
     struct stat info;
 
@@ -172,9 +172,9 @@ static void test_the_mode_is_the_one_asked_for_whatever_the_umask(void **state)
     assert_int_equal(info.st_mode & 07777, 0644);
 }
 
-static void test_what_a_crash_left_is_not_in_the_way(void **state)
+TEST(test_what_a_crash_left_is_not_in_the_way)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char left[TEST_PATH_SIZE];
     char victim[TEST_PATH_SIZE];
 
@@ -187,9 +187,9 @@ static void test_what_a_crash_left_is_not_in_the_way(void **state)
     assert_content(world, victim, "precious");
 }
 
-static void test_a_failed_replacement_leaves_the_old_file(void **state)
+TEST(test_a_failed_replacement_leaves_the_old_file)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char sub[TEST_PATH_SIZE];
 
     /* A directory that is not empty cannot be replaced by a file. */
@@ -201,9 +201,9 @@ static void test_a_failed_replacement_leaves_the_old_file(void **state)
     assert_int_equal(count_entries(world->dir), 1);
 }
 
-static void test_replacing_in_a_missing_directory_says_so(void **state)
+TEST(test_replacing_in_a_missing_directory_says_so)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
 
     test_path(path, world->path, "inside");
@@ -212,9 +212,9 @@ static void test_replacing_in_a_missing_directory_says_so(void **state)
 }
 
 /* A limit on the size of files makes write() fail half way. */
-static void test_a_write_that_fails_half_way_leaves_the_old_file(void **state)
+TEST(test_a_write_that_fails_half_way_leaves_the_old_file)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct rlimit limit;
     struct rlimit old_limit;
     static char big[8192];
@@ -234,9 +234,9 @@ static void test_a_write_that_fails_half_way_leaves_the_old_file(void **state)
     assert_int_equal(count_entries(world->dir), 1);
 }
 
-static void test_a_full_file_system_is_told_apart(void **state)
+TEST(test_a_full_file_system_is_told_apart)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     static char big[1024 * 1024];
     enum status status;
 
@@ -257,9 +257,9 @@ static ino_t inode_of(const char *path)
     return info.st_ino;
 }
 
-static void test_a_file_with_these_bytes_is_left_alone(void **state)
+TEST(test_a_file_with_these_bytes_is_left_alone)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     static const struct {
         const char *old;
         const char *fresh;
@@ -290,9 +290,9 @@ static void test_a_file_with_these_bytes_is_left_alone(void **state)
     }
 }
 
-static void test_a_missing_file_counts_as_changed(void **state)
+TEST(test_a_missing_file_counts_as_changed)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     bool changed = false;
 
     test_ok(file_replace_if_changed(world->path, "", 0, 0644, &changed, &world->err), &world->err);
@@ -301,9 +301,9 @@ static void test_a_missing_file_counts_as_changed(void **state)
     test_ok(file_replace_if_changed(world->path, "", 0, 0644, NULL, &world->err), &world->err);
 }
 
-static void test_removing_is_done_once_and_may_be_asked_for_twice(void **state)
+TEST(test_removing_is_done_once_and_may_be_asked_for_twice)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_file(world, world->path, "x");
     assert_true(file_exists(world->path));
@@ -313,9 +313,9 @@ static void test_removing_is_done_once_and_may_be_asked_for_twice(void **state)
     assert_int_equal(file_remove(world->dir, &world->err), STATUS_IO);
 }
 
-static void test_a_file_has_only_its_new_name_afterwards(void **state)
+TEST(test_a_file_has_only_its_new_name_afterwards)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char other[TEST_PATH_SIZE];
 
     test_path(other, world->dir, "other");
@@ -329,9 +329,9 @@ static void test_a_file_has_only_its_new_name_afterwards(void **state)
     assert_true(file_exists(other));
 }
 
-static void test_directories_are_made_with_their_parents(void **state)
+TEST(test_directories_are_made_with_their_parents)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     struct stat info;
 
@@ -344,9 +344,9 @@ static void test_directories_are_made_with_their_parents(void **state)
     test_ok(file_make_dirs("/", 0755, &world->err), &world->err);
 }
 
-static void test_a_file_in_the_way_of_a_directory_is_an_error(void **state)
+TEST(test_a_file_in_the_way_of_a_directory_is_an_error)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
 
     write_file(world, world->path, "x");
@@ -356,9 +356,9 @@ static void test_a_file_in_the_way_of_a_directory_is_an_error(void **state)
     assert_content(world, world->path, "x");
 }
 
-static void test_a_tree_is_removed_and_links_are_not_followed(void **state)
+TEST(test_a_tree_is_removed_and_links_are_not_followed)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char tree[TEST_PATH_SIZE];
     char deep[TEST_PATH_SIZE];
     char outside[TEST_PATH_SIZE];
@@ -386,9 +386,9 @@ static void test_a_tree_is_removed_and_links_are_not_followed(void **state)
     test_ok(file_remove_tree(tree, &world->err), &world->err);
 }
 
-static void test_a_link_to_a_tree_is_removed_itself(void **state)
+TEST(test_a_link_to_a_tree_is_removed_itself)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char outside[TEST_PATH_SIZE];
     char link[TEST_PATH_SIZE];
 
@@ -401,9 +401,9 @@ static void test_a_link_to_a_tree_is_removed_itself(void **state)
     assert_true(file_exists(outside));
 }
 
-static void test_paths_that_are_too_long_are_refused(void **state)
+TEST(test_paths_that_are_too_long_are_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[5000];
     bool changed;
 
@@ -417,35 +417,4 @@ static void test_paths_that_are_too_long_are_refused(void **state)
     assert_int_equal(file_remove_tree(path, &world->err), STATUS_INVALID);
     assert_int_equal(file_remove(path, &world->err), STATUS_IO);
     assert_false(file_exists(path));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        TEST(test_a_file_is_read_whole_or_not_at_all),
-        TEST(test_a_missing_file_is_not_found),
-        TEST(test_a_directory_cannot_be_read),
-        TEST(test_allocating_read_takes_every_size_up_to_its_limit),
-        TEST(test_allocating_read_takes_files_that_do_not_tell_their_size),
-        TEST(test_replacing_puts_the_new_file_in_the_place_of_the_old),
-        TEST(test_the_mode_is_the_one_asked_for_whatever_the_umask),
-        TEST(test_what_a_crash_left_is_not_in_the_way),
-        TEST(test_a_failed_replacement_leaves_the_old_file),
-        TEST(test_replacing_in_a_missing_directory_says_so),
-        TEST(test_a_write_that_fails_half_way_leaves_the_old_file),
-        TEST(test_a_full_file_system_is_told_apart),
-        TEST(test_a_file_with_these_bytes_is_left_alone),
-        TEST(test_a_missing_file_counts_as_changed),
-        TEST(test_removing_is_done_once_and_may_be_asked_for_twice),
-        TEST(test_a_file_has_only_its_new_name_afterwards),
-        TEST(test_directories_are_made_with_their_parents),
-        TEST(test_a_file_in_the_way_of_a_directory_is_an_error),
-        TEST(test_a_tree_is_removed_and_links_are_not_followed),
-        TEST(test_a_link_to_a_tree_is_removed_itself),
-        TEST(test_paths_that_are_too_long_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -38,11 +38,10 @@ static void open_first_version(void)
     } while (found.is_pending && !found.is_stale);
 }
 
-static void test_a_name_keeps_the_addresses_of_the_file_if_its_look_up_fails(void **state)
+TEST(test_a_name_keeps_the_addresses_of_the_file_if_its_look_up_fails)
 {
     struct hosts_found found;
 
-    (void)state;
     open_first_version();
     hosts_peek(GONE, &found);
     assert_true(found.is_stale);
@@ -51,18 +50,17 @@ static void test_a_name_keeps_the_addresses_of_the_file_if_its_look_up_fails(voi
     assert_string_equal(found.addresses[1], "fd00::1");
 }
 
-static void test_a_file_of_another_version_counts_as_empty(void **state)
+TEST(test_a_file_of_another_version_counts_as_empty)
 {
     struct hosts_found found;
 
-    (void)state;
     open_file("pgbaton hosts 2\n" NEVER " 192.0.2.1\n");
     hosts_wait(NEVER, HOSTS_FIRST_MS, &found);
     assert_int_equal(found.count, 0);
     assert_false(found.is_pending);
 }
 
-static void test_libpq_gets_a_name_and_a_port_for_each_address(void **state)
+TEST(test_libpq_gets_a_name_and_a_port_for_each_address)
 {
     static const char *const cases[][3] = {
         {"10.0.0.1,/tmp",  "5432", "host=10.0.0.1,/tmp port=5432"                               },
@@ -74,7 +72,6 @@ static void test_libpq_gets_a_name_and_a_port_for_each_address(void **state)
          "host=10.0.0.1," GONE "," GONE " port=1,2,2 hostaddr=,192.0.2.1,fd00::1"               },
     };
 
-    (void)state;
     open_first_version();
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char conninfo[1024];
@@ -86,7 +83,7 @@ static void test_libpq_gets_a_name_and_a_port_for_each_address(void **state)
     }
 }
 
-static void test_postgresql_listens_on_the_last_addresses_of_a_name_that_is_not_found(void **state)
+TEST(test_postgresql_listens_on_the_last_addresses_of_a_name_that_is_not_found)
 {
     static const char *const cases[][2] = {
         {"localhost, 10.0.0.1", "localhost, 10.0.0.1"        },
@@ -94,7 +91,6 @@ static void test_postgresql_listens_on_the_last_addresses_of_a_name_that_is_not_
         {"localhost, " GONE,    "localhost,192.0.2.1,fd00::1"},
     };
 
-    (void)state;
     open_first_version();
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char hosts[256];
@@ -104,16 +100,4 @@ static void test_postgresql_listens_on_the_last_addresses_of_a_name_that_is_not_
         listen_add_usable(cases[i][0], &text);
         assert_string_equal(hosts, cases[i][1]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_name_keeps_the_addresses_of_the_file_if_its_look_up_fails),
-        cmocka_unit_test(test_a_file_of_another_version_counts_as_empty),
-        cmocka_unit_test(test_libpq_gets_a_name_and_a_port_for_each_address),
-        cmocka_unit_test(test_postgresql_listens_on_the_last_addresses_of_a_name_that_is_not_found),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@ static struct ip parse(const char *text)
     return ip;
 }
 
-static void test_an_address_comes_back_from_a_socket_address_as_it_was_written(void **state)
+TEST(test_an_address_comes_back_from_a_socket_address_as_it_was_written)
 {
     static const char *const cases[][2] = {
         {"10.0.0.1",        "10.0.0.1"},
@@ -17,7 +17,6 @@ static void test_an_address_comes_back_from_a_socket_address_as_it_was_written(v
         {"FD00:0::1",       "fd00::1" },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct ip parsed = parse(cases[i][0]);
         struct sockaddr_storage address;
@@ -33,12 +32,11 @@ static void test_an_address_comes_back_from_a_socket_address_as_it_was_written(v
     }
 }
 
-static void test_a_name_and_a_local_socket_have_no_address(void **state)
+TEST(test_a_name_and_a_local_socket_have_no_address)
 {
     struct sockaddr_storage address = {.ss_family = AF_UNIX};
     struct ip ip;
 
-    (void)state;
     assert_false(ip_of_socket_address(&address, &ip));
     assert_false(ip_of_socket_address(NULL, &ip));
     assert_int_equal(ip_port_of(&address), 0);
@@ -47,7 +45,7 @@ static void test_a_name_and_a_local_socket_have_no_address(void **state)
     assert_int_equal(ip_socket_address("localhost", 1, &address), 0);
 }
 
-static void test_others_reach_no_loopback_no_group_and_no_wildcard(void **state)
+TEST(test_others_reach_no_loopback_no_group_and_no_wildcard)
 {
     static const char *const unreachable[] = {
         "127.0.1.1", "::1", "0.0.0.0", "::", "224.0.0.1", "ff02::1", "fe80::1",
@@ -55,7 +53,6 @@ static void test_others_reach_no_loopback_no_group_and_no_wildcard(void **state)
     const struct ip v4 = parse("10.0.0.1");
     const struct ip v6 = parse("fd00::1");
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(unreachable); i++) {
         const struct ip ip = parse(unreachable[i]);
 
@@ -73,25 +70,12 @@ static bool is_in_network(const char *other, const char *own, const char *netmas
     return ip_is_in_network(&ips[0], &ips[1], &ips[2]);
 }
 
-static void test_a_network_has_only_addresses_of_its_family(void **state)
+TEST(test_a_network_has_only_addresses_of_its_family)
 {
-    (void)state;
     assert_true(is_in_network("10.0.0.9", "10.0.0.1", "255.255.255.0"));
     assert_false(is_in_network("10.0.1.9", "10.0.0.1", "255.255.255.0"));
     assert_true(is_in_network("fd00::9", "fd00::1", "ffff:ffff::"));
     assert_false(is_in_network("fd01::9", "fd00::1", "ffff:ffff::"));
     assert_false(is_in_network("10.0.0.9", "::1", "ffff:ffff::"));
     assert_false(is_in_network("fd00::ffff:a00:9", "10.0.0.1", "255.255.255.0"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_address_comes_back_from_a_socket_address_as_it_was_written),
-        cmocka_unit_test(test_a_name_and_a_local_socket_have_no_address),
-        cmocka_unit_test(test_others_reach_no_loopback_no_group_and_no_wildcard),
-        cmocka_unit_test(test_a_network_has_only_addresses_of_its_family),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,7 +29,7 @@ static void open_log(const char *dir)
     assert_true(log_sys_flush(DEADLINE_MS));
 }
 
-static void only_the_journal_gets_the_priority_of_a_line(void **state)
+TEST(only_the_journal_gets_the_priority_of_a_line)
 {
     const int saved = dup(STDERR_FILENO);
     char dir[TEST_PATH_SIZE];
@@ -39,7 +39,6 @@ static void only_the_journal_gets_the_priority_of_a_line(void **state)
     struct stat info;
     int fd;
 
-    (void)state;
     test_dir_make(dir);
     test_path(journal, dir, "journal");
     test_path(file, dir, "pgbaton.log");
@@ -71,13 +70,4 @@ static void only_the_journal_gets_the_priority_of_a_line(void **state)
     assert_int_equal(close(fd), 0);
     assert_int_equal(close(saved), 0);
     test_dir_remove(dir);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_journal_gets_the_priority_of_a_line),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

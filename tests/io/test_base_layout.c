@@ -39,60 +39,6 @@ static void ask_script(const char *root, char name[LAYOUT_TEXT_SIZE])
     assert_int_equal(pclose(script) == 0, name[0] != '\0');
 }
 
-static void test_the_family_decides_and_then_the_server_in_c_and_in_the_script(void **state)
-{
-    static const struct {
-        const char *files[3];
-        const char *want;
-    } cases[] = {
-        {{"etc/debian_version"},                                                  "debian"},
-        {{"etc/debian_version", "usr/pgsql-15/bin/postgres"},                     "debian"},
-        {{"etc/redhat-release"},                                                  "redhat"},
-        {{"etc/redhat-release", "usr/bin/postgres"},                              "redhat"},
-        {{"etc/redhat-release", "usr/pgsql-17/bin/psql"},                         "redhat"},
-        {{"etc/redhat-release", "usr/pgsql-17/bin/postgres"},                     "pgdg"  },
-        {{"etc/redhat-release", "usr/pgsql-17/bin/postgres", "usr/bin/postgres"}, "pgdg"  },
-        {{"usr/pgsql-17/bin/postgres"},                                           "pgdg"  },
-        {{"usr/lib/postgresql/15/bin/postgres"},                                  "debian"},
-        {{"usr/bin/postgres"},                                                    ""      },
-        {{NULL},                                                                  ""      },
-    };
-
-    (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        char root[TEST_PATH_SIZE];
-        char of_script[LAYOUT_TEXT_SIZE];
-        const struct layout *found;
-
-        test_dir_make(root);
-        for (size_t k = 0; k < ARRAY_SIZE(cases[i].files) && cases[i].files[k] != NULL; k++) {
-            make_program(root, cases[i].files[k]);
-        }
-        found = layout_find(root);
-        ask_script(root, of_script);
-        assert_string_equal(found == NULL ? "" : found->name, cases[i].want);
-        assert_string_equal(of_script, cases[i].want);
-        test_dir_remove(root);
-    }
-}
-
-static void test_a_directory_of_programs_tells_its_layout_and_its_version(void **state)
-{
-    uint32_t major = 1;
-
-    (void)state;
-    assert_ptr_equal(
-        layout_of_programs("/usr/lib/postgresql/15/bin", &major), layout_get(LAYOUT_DEBIAN));
-    assert_int_equal(major, 15);
-    assert_ptr_equal(layout_of_programs("/usr/pgsql-17/bin", &major), layout_get(LAYOUT_PGDG));
-    assert_int_equal(major, 17);
-    assert_ptr_equal(layout_of_programs("/usr/bin", &major), layout_get(LAYOUT_REDHAT));
-    assert_int_equal(major, 0);
-    assert_null(layout_of_programs("/opt/pg16/bin", &major));
-    assert_int_equal(major, 0);
-    assert_null(layout_of_programs("/usr/pgsql-170/bin", &major));
-}
-
 static void add_layout(const struct layout *layout, struct text *copy)
 {
     const char *const fields[][2] = {
@@ -120,14 +66,13 @@ static void add_layout(const struct layout *layout, struct text *copy)
 }
 
 /* REWRITE=1 in the environment writes the copy anew; `make docs` does that. */
-static void test_the_role_and_the_scripts_have_the_same_table(void **state)
+TEST(test_the_role_and_the_scripts_have_the_same_table)
 {
     static char want[8192];
     static char have[sizeof want];
     struct text copy;
     struct err err;
 
-    (void)state;
     text_init(&copy, want, sizeof want);
     text_add(
         &copy, "# `make docs` writes this file from base/layout.c. Do not edit it.\n"
@@ -147,13 +92,54 @@ static void test_the_role_and_the_scripts_have_the_same_table(void **state)
     }
 }
 
-int main(void)
+TEST(test_the_family_decides_and_then_the_server_in_c_and_in_the_script)
 {
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_role_and_the_scripts_have_the_same_table),
-        cmocka_unit_test(test_the_family_decides_and_then_the_server_in_c_and_in_the_script),
-        cmocka_unit_test(test_a_directory_of_programs_tells_its_layout_and_its_version),
+    static const struct {
+        const char *files[3];
+        const char *want;
+    } cases[] = {
+        {{"etc/debian_version"},                                                  "debian"},
+        {{"etc/debian_version", "usr/pgsql-15/bin/postgres"},                     "debian"},
+        {{"etc/redhat-release"},                                                  "redhat"},
+        {{"etc/redhat-release", "usr/bin/postgres"},                              "redhat"},
+        {{"etc/redhat-release", "usr/pgsql-17/bin/psql"},                         "redhat"},
+        {{"etc/redhat-release", "usr/pgsql-17/bin/postgres"},                     "pgdg"  },
+        {{"etc/redhat-release", "usr/pgsql-17/bin/postgres", "usr/bin/postgres"}, "pgdg"  },
+        {{"usr/pgsql-17/bin/postgres"},                                           "pgdg"  },
+        {{"usr/lib/postgresql/15/bin/postgres"},                                  "debian"},
+        {{"usr/bin/postgres"},                                                    ""      },
+        {{NULL},                                                                  ""      },
     };
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        char root[TEST_PATH_SIZE];
+        char of_script[LAYOUT_TEXT_SIZE];
+        const struct layout *found;
+
+        test_dir_make(root);
+        for (size_t k = 0; k < ARRAY_SIZE(cases[i].files) && cases[i].files[k] != NULL; k++) {
+            make_program(root, cases[i].files[k]);
+        }
+        found = layout_find(root);
+        ask_script(root, of_script);
+        assert_string_equal(found == NULL ? "" : found->name, cases[i].want);
+        assert_string_equal(of_script, cases[i].want);
+        test_dir_remove(root);
+    }
+}
+
+TEST(test_a_directory_of_programs_tells_its_layout_and_its_version)
+{
+    uint32_t major = 1;
+
+    assert_ptr_equal(
+        layout_of_programs("/usr/lib/postgresql/15/bin", &major), layout_get(LAYOUT_DEBIAN));
+    assert_int_equal(major, 15);
+    assert_ptr_equal(layout_of_programs("/usr/pgsql-17/bin", &major), layout_get(LAYOUT_PGDG));
+    assert_int_equal(major, 17);
+    assert_ptr_equal(layout_of_programs("/usr/bin", &major), layout_get(LAYOUT_REDHAT));
+    assert_int_equal(major, 0);
+    assert_null(layout_of_programs("/opt/pg16/bin", &major));
+    assert_int_equal(major, 0);
+    assert_null(layout_of_programs("/usr/pgsql-170/bin", &major));
 }

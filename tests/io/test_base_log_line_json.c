@@ -24,7 +24,7 @@ static void print(
     assert_false(text_overflowed(&text));
 }
 
-static void test_a_line_is_an_object_with_the_fields_of_the_format(void **state)
+TEST(test_a_line_is_an_object_with_the_fields_of_the_format)
 {
     static const struct {
         const char *format;
@@ -55,7 +55,6 @@ static void test_a_line_is_an_object_with_the_fields_of_the_format(void **state)
          "e, Stra\xc3",                                                       "{}",                       "{\"message\":\"Stra?e, Stra?\"}"           },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char line[512];
 
@@ -65,24 +64,13 @@ static void test_a_line_is_an_object_with_the_fields_of_the_format(void **state)
 }
 
 /* What log_sys.c has room for. */
-static void test_the_longest_message_is_whole_when_all_of_it_is_escaped(void **state)
+TEST(test_the_longest_message_is_whole_when_all_of_it_is_escaped)
 {
     char message[LOG_MESSAGE_SIZE];
     char line[2 * LOG_MESSAGE_SIZE + 1024];
 
-    (void)state;
     memset(message, '"', sizeof message);
     message[sizeof message - 1] = '\0';
     print(line, sizeof line, "%(message)s", message, "{}");
     assert_int_equal(strlen(line), 2 * (sizeof message - 1) + strlen("{\"message\":\"\"}"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_line_is_an_object_with_the_fields_of_the_format),
-        cmocka_unit_test(test_the_longest_message_is_whole_when_all_of_it_is_escaped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -25,25 +25,25 @@ struct world {
     struct err err;
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
 
     test_dir_make(world.dir);
     test_path(world.log, world.dir, "pgbaton.log");
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
     static const struct log_settings standard_error = {.level = LOG_INFO};
-    struct world *world = *state;
+    struct world *world = test_state;
 
     test_ok(log_sys_open(&standard_error, &world->err), &world->err);
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* Lines are written behind the back of who logs them. */
 static void flush(void)
@@ -71,10 +71,10 @@ static void assert_content(struct world *world, const char *path, const char *wa
     assert_string_equal(data, want);
 }
 
-static void test_the_default_format_is_time_level_message(void **state)
+TEST(test_the_default_format_is_time_level_message)
 {
     static const char shape[] = "dddd-dd-dd dd:dd:dd,ddd INFO: no action\n";
-    struct world *world = *state;
+    struct world *world = test_state;
     char data[256];
 
     open_log(world, NULL);
@@ -91,9 +91,9 @@ static void test_the_default_format_is_time_level_message(void **state)
     }
 }
 
-static void test_a_directory_that_cannot_be_used_is_refused(void **state)
+TEST(test_a_directory_that_cannot_be_used_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct log_settings settings = {.dir = "/nowhere/at/all"};
     char longer[5000];
 
@@ -105,9 +105,9 @@ static void test_a_directory_that_cannot_be_used_is_refused(void **state)
     assert_int_equal(log_sys_open(&settings, &world->err), STATUS_INVALID);
 }
 
-static void test_lines_are_appended_and_the_level_is_kept(void **state)
+TEST(test_lines_are_appended_and_the_level_is_kept)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct log_settings settings = {
         .level = LOG_WARNING,
         .format = "%(message)s",
@@ -122,9 +122,9 @@ static void test_lines_are_appended_and_the_level_is_kept(void **state)
     assert_content(world, world->log, "one\ntwo\n");
 }
 
-static void test_the_mode_is_the_one_asked_for(void **state)
+TEST(test_the_mode_is_the_one_asked_for)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct log_settings settings = {.dir = world->dir};
     const mode_t old_mask = umask(0077);
     struct stat info;
@@ -140,9 +140,9 @@ static void test_the_mode_is_the_one_asked_for(void **state)
 }
 
 /* Lines of 5 bytes into files of 12: two fit into each. */
-static void test_files_are_rotated_before_they_grow_too_big(void **state)
+TEST(test_files_are_rotated_before_they_grow_too_big)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct log_settings settings = {
         .format = "%(message)s",
         .dir = world->dir,
@@ -166,9 +166,9 @@ static void test_files_are_rotated_before_they_grow_too_big(void **state)
 }
 
 /* 6,000 files of 2 bytes are 1,000 of 12. */
-static void test_thousands_of_tiny_files_become_larger_ones(void **state)
+TEST(test_thousands_of_tiny_files_become_larger_ones)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct log_settings settings = {
         .format = "%(message)s",
         .dir = world->dir,
@@ -185,9 +185,9 @@ static void test_thousands_of_tiny_files_become_larger_ones(void **state)
 }
 
 /* The directory may belong to somebody else. */
-static void test_root_follows_no_link_to_another_file(void **state)
+TEST(test_root_follows_no_link_to_another_file)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct log_settings settings = {.format = "%(message)s", .dir = world->dir};
     char victim[TEST_PATH_SIZE];
 
@@ -201,9 +201,9 @@ static void test_root_follows_no_link_to_another_file(void **state)
     assert_false(file_exists(victim));
 }
 
-static void test_the_size_of_a_file_that_was_there_counts(void **state)
+TEST(test_the_size_of_a_file_that_was_there_counts)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct log_settings settings = {
         .format = "%(message)s",
         .dir = world->dir,
@@ -220,9 +220,9 @@ static void test_the_size_of_a_file_that_was_there_counts(void **state)
     assert_content(world, path, "from before\n");
 }
 
-static void test_a_line_longer_than_the_file_gets_one_of_its_own(void **state)
+TEST(test_a_line_longer_than_the_file_gets_one_of_its_own)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct log_settings settings = {
         .format = "%(message)s",
         .dir = world->dir,
@@ -241,9 +241,9 @@ static void test_a_line_longer_than_the_file_gets_one_of_its_own(void **state)
     assert_content(world, path, "longer than four\n");
 }
 
-static void test_without_a_size_or_a_number_nothing_is_rotated(void **state)
+TEST(test_without_a_size_or_a_number_nothing_is_rotated)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     static const struct {
         uint64_t size;
         uint32_t num;
@@ -268,9 +268,9 @@ static void test_without_a_size_or_a_number_nothing_is_rotated(void **state)
     }
 }
 
-static void test_the_longest_line_still_ends_in_a_line_feed(void **state)
+TEST(test_the_longest_line_still_ends_in_a_line_feed)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char longer[5000];
     char data[8192];
     size_t length = 0;
@@ -300,10 +300,10 @@ static void capture_error(const char *path, const char *message)
     (void)close(file);
 }
 
-static void test_without_a_directory_lines_go_to_standard_error(void **state)
+TEST(test_without_a_directory_lines_go_to_standard_error)
 {
     const struct log_settings settings = {.format = "%(levelname)s: %(message)s"};
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
 
     test_path(path, world->dir, "stderr");
@@ -312,9 +312,9 @@ static void test_without_a_directory_lines_go_to_standard_error(void **state)
     assert_content(world, path, "ERROR: somebody must act\n");
 }
 
-static void test_a_line_the_file_does_not_take_goes_to_standard_error(void **state)
+TEST(test_a_line_the_file_does_not_take_goes_to_standard_error)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
 
     /* A device that is always full stands in for the file. */
@@ -334,9 +334,9 @@ static void test_a_line_the_file_does_not_take_goes_to_standard_error(void **sta
 }
 
 /* A limit stands in for a volume that is full in the middle of the line. */
-static void test_a_line_that_fits_only_in_part_is_not_in_the_file(void **state)
+TEST(test_a_line_that_fits_only_in_part_is_not_in_the_file)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     struct rlimit before;
     struct rlimit narrow;
@@ -369,9 +369,9 @@ static void *write_records(void *unused)
 }
 
 /* The thread of the store logs too; no line may be torn or lost, not even by a rotation. */
-static void test_threads_do_not_tear_each_others_lines(void **state)
+TEST(test_threads_do_not_tear_each_others_lines)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct log_settings settings = {
         .format = "%(message)s",
         .dir = world->dir,
@@ -409,9 +409,9 @@ static void test_threads_do_not_tear_each_others_lines(void **state)
 }
 
 /* A settings file that is refused leaves the log as it was. */
-static void test_a_wrong_format_is_refused_and_the_old_one_stays(void **state)
+TEST(test_a_wrong_format_is_refused_and_the_old_one_stays)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct log_settings settings = {.format = "%(colour)s", .dir = world->dir};
 
     open_log(world, "%(message)s");
@@ -420,9 +420,9 @@ static void test_a_wrong_format_is_refused_and_the_old_one_stays(void **state)
     assert_content(world, world->log, "the old one stays\n");
 }
 
-static void test_json_lines_have_the_static_fields_too(void **state)
+TEST(test_json_lines_have_the_static_fields_too)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct log_settings settings = {
         .format = "%(levelname)s%(message)s",
         .json = true,
@@ -501,9 +501,9 @@ static void *log_one_line(void *unused)
     return NULL;
 }
 
-static void test_who_logs_does_not_wait_for_a_log_that_is_stuck(void **state)
+TEST(test_who_logs_does_not_wait_for_a_log_that_is_stuck)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct stuck stuck = {0};
     struct timespec deadline;
     char line[256];
@@ -520,9 +520,9 @@ static void test_who_logs_does_not_wait_for_a_log_that_is_stuck(void **state)
     get_free(&stuck);
 }
 
-static void test_a_critical_line_is_waited_for_but_not_for_long(void **state)
+TEST(test_a_critical_line_is_waited_for_but_not_for_long)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct stuck stuck = {0};
     char line[256];
     uint64_t begun_ms;
@@ -542,10 +542,10 @@ static void test_a_critical_line_is_waited_for_but_not_for_long(void **state)
  * 5,000 lines of 100 bytes are more than both buffers and the pipe can hold. The count stands
  * where the lines are missing: once or twice, as the writer may begin when some are lost already.
  */
-static void test_lines_that_are_lost_are_counted(void **state)
+TEST(test_lines_that_are_lost_are_counted)
 {
     const unsigned int lines = 5000;
-    struct world *world = *state;
+    struct world *world = test_state;
     struct stuck stuck = {0};
     unsigned int seen = 0;
     unsigned int lost = 0;
@@ -573,34 +573,4 @@ static void test_lines_that_are_lost_are_counted(void **state)
     assert_true(lost > 0 && lost < lines);
     assert_int_equal(log_sys_lost() - lost_before, lost);
     get_free(&stuck);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        TEST(test_the_default_format_is_time_level_message),
-        TEST(test_a_directory_that_cannot_be_used_is_refused),
-        TEST(test_lines_are_appended_and_the_level_is_kept),
-        TEST(test_the_mode_is_the_one_asked_for),
-        TEST(test_root_follows_no_link_to_another_file),
-        TEST(test_files_are_rotated_before_they_grow_too_big),
-        TEST(test_thousands_of_tiny_files_become_larger_ones),
-        TEST(test_the_size_of_a_file_that_was_there_counts),
-        TEST(test_a_line_longer_than_the_file_gets_one_of_its_own),
-        TEST(test_without_a_size_or_a_number_nothing_is_rotated),
-        TEST(test_the_longest_line_still_ends_in_a_line_feed),
-        TEST(test_without_a_directory_lines_go_to_standard_error),
-        TEST(test_a_line_the_file_does_not_take_goes_to_standard_error),
-        TEST(test_a_line_that_fits_only_in_part_is_not_in_the_file),
-        TEST(test_threads_do_not_tear_each_others_lines),
-        TEST(test_a_wrong_format_is_refused_and_the_old_one_stays),
-        TEST(test_json_lines_have_the_static_fields_too),
-        TEST(test_who_logs_does_not_wait_for_a_log_that_is_stuck),
-        TEST(test_a_critical_line_is_waited_for_but_not_for_long),
-        TEST(test_lines_that_are_lost_are_counted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,14 +29,13 @@ static int open_socket(const char *name)
     return fd;
 }
 
-static void test_a_state_goes_to_the_socket_of_systemd(void **state)
+TEST(test_a_state_goes_to_the_socket_of_systemd)
 {
     char name[64];
     char variable[65];
     char got[64] = "";
     int fd;
 
-    (void)state;
     (void)snprintf(name, sizeof name, "pgbaton-test-%d", (int)getpid());
     (void)snprintf(variable, sizeof variable, "@%s", name);
     set("NOTIFY_SOCKET", variable);
@@ -47,11 +46,10 @@ static void test_a_state_goes_to_the_socket_of_systemd(void **state)
     (void)close(fd);
 }
 
-static void test_the_watchdog_hears_of_us_twice_as_often_as_it_asks(void **state)
+TEST(test_the_watchdog_hears_of_us_twice_as_often_as_it_asks)
 {
     char self[32];
 
-    (void)state;
     (void)snprintf(self, sizeof self, "%d", (int)getpid());
     set("WATCHDOG_PID", NULL);
     set("WATCHDOG_USEC", NULL);
@@ -64,14 +62,13 @@ static void test_the_watchdog_hears_of_us_twice_as_often_as_it_asks(void **state
     assert_int_equal(notify_watchdog_ms(), 0);
 }
 
-static void test_only_a_watchdog_that_runs_is_extended(void **state)
+TEST(test_only_a_watchdog_that_runs_is_extended)
 {
     char name[64];
     char variable[65];
     char got[64] = "";
     int fd;
 
-    (void)state;
     (void)snprintf(name, sizeof name, "pgbaton-test-%d", (int)getpid());
     (void)snprintf(variable, sizeof variable, "@%s", name);
     set("NOTIFY_SOCKET", variable);
@@ -85,15 +82,4 @@ static void test_only_a_watchdog_that_runs_is_extended(void **state)
     assert_true(recv(fd, got, sizeof got - 1, MSG_DONTWAIT) > 0);
     assert_string_equal(got, "WATCHDOG_USEC=50000000\nWATCHDOG=1");
     (void)close(fd);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_state_goes_to_the_socket_of_systemd),
-        cmocka_unit_test(test_the_watchdog_hears_of_us_twice_as_often_as_it_asks),
-        cmocka_unit_test(test_only_a_watchdog_that_runs_is_extended),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

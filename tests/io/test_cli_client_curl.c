@@ -118,7 +118,7 @@ static enum status call(
     return status;
 }
 
-static void test_request_and_answer_arrive_whole(void **state)
+TEST(test_request_and_answer_arrive_whole)
 {
     const struct client_settings settings = {.username = "u", .password = "secret"};
     struct server server = {
@@ -133,7 +133,6 @@ static void test_request_and_answer_arrive_whole(void **state)
     struct client_answer answer;
     struct err err;
 
-    (void)state;
     server_start(&server);
     test_ok(call(&settings, &request, &answer, &err), &err);
     server_stop(&server);
@@ -151,7 +150,7 @@ static void test_request_and_answer_arrive_whole(void **state)
     assert_true(text_ends_with(server.request, "\r\n\r\n{\"ttl\": 2}"));
 }
 
-static void test_a_question_in_clear_text_carries_no_password(void **state)
+TEST(test_a_question_in_clear_text_carries_no_password)
 {
     const struct client_settings settings = {.username = "u", .password = "secret"};
     struct server server = {.answer = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"};
@@ -160,7 +159,6 @@ static void test_a_question_in_clear_text_carries_no_password(void **state)
     struct client_answer answer;
     struct err err;
 
-    (void)state;
     server_start(&server);
     test_ok(call(&settings, &request, &answer, &err), &err);
     server_stop(&server);
@@ -168,7 +166,7 @@ static void test_a_question_in_clear_text_carries_no_password(void **state)
     client_answer_deinit(&answer);
 }
 
-static void test_an_old_answer_without_length_ends_with_the_connection(void **state)
+TEST(test_an_old_answer_without_length_ends_with_the_connection)
 {
     const struct client_settings settings = {.username = NULL};
     struct server server = {.answer = "HTTP/1.0 200 OK\r\n\r\n{\"a\": 1}"};
@@ -177,7 +175,6 @@ static void test_an_old_answer_without_length_ends_with_the_connection(void **st
     struct client_answer answer;
     struct err err;
 
-    (void)state;
     server_start(&server);
     test_ok(call(&settings, &request, &answer, &err), &err);
     server_stop(&server);
@@ -187,7 +184,7 @@ static void test_an_old_answer_without_length_ends_with_the_connection(void **st
     client_answer_deinit(&answer);
 }
 
-static void test_an_entity_tag_that_does_not_fit_is_none(void **state)
+TEST(test_an_entity_tag_that_does_not_fit_is_none)
 {
     const struct client_settings settings = {.username = NULL};
     char text[512] = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nETag: ";
@@ -198,7 +195,6 @@ static void test_an_entity_tag_that_does_not_fit_is_none(void **state)
     struct err err;
     const size_t start = strlen(text);
 
-    (void)state;
     memset(text + start, 'x', CLIENT_ETAG_SIZE);
     memcpy(text + start + CLIENT_ETAG_SIZE, "\r\n\r\n", 5);
     server_start(&server);
@@ -209,7 +205,7 @@ static void test_an_entity_tag_that_does_not_fit_is_none(void **state)
     client_answer_deinit(&answer);
 }
 
-static void test_nobody_listening_means_that_nothing_was_sent(void **state)
+TEST(test_nobody_listening_means_that_nothing_was_sent)
 {
     const struct client_settings settings = {.username = NULL};
     struct server server = {.answer = ""};
@@ -218,7 +214,6 @@ static void test_nobody_listening_means_that_nothing_was_sent(void **state)
     struct client_answer answer;
     struct err err;
 
-    (void)state;
     server_listen(&server);
     (void)close(server.listener);
     assert_int_equal(call(&settings, &request, &answer, &err), STATUS_IO);
@@ -226,7 +221,7 @@ static void test_nobody_listening_means_that_nothing_was_sent(void **state)
     client_answer_deinit(&answer);
 }
 
-static void test_silence_after_the_request_means_that_it_may_have_been_heard(void **state)
+TEST(test_silence_after_the_request_means_that_it_may_have_been_heard)
 {
     const struct client_settings settings = {.username = NULL};
     struct server server = {.answer = "", .silent = true};
@@ -235,19 +230,17 @@ static void test_silence_after_the_request_means_that_it_may_have_been_heard(voi
     struct client_answer answer;
     struct err err;
 
-    (void)state;
     server_start(&server);
     assert_int_equal(call(&settings, &request, &answer, &err), STATUS_TIMEOUT);
     server_stop(&server);
     client_answer_deinit(&answer);
 }
 
-static void test_a_connection_that_breaks_means_the_same(void **state)
+TEST(test_a_connection_that_breaks_means_the_same)
 {
     static const char *const answers[] = {"", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf"};
     const struct client_settings settings = {.username = NULL};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(answers); i++) {
         struct server server = {.answer = answers[i]};
         const struct client_request request = {
@@ -262,7 +255,7 @@ static void test_a_connection_that_breaks_means_the_same(void **state)
     }
 }
 
-static void test_an_answer_without_end_is_cut_off(void **state)
+TEST(test_an_answer_without_end_is_cut_off)
 {
     const struct client_settings settings = {.username = NULL};
     struct server server = {.answer = "HTTP/1.0 200 OK\r\n\r\n", .body_bytes = (size_t)64 << 20};
@@ -271,14 +264,13 @@ static void test_an_answer_without_end_is_cut_off(void **state)
     struct client_answer answer;
     struct err err;
 
-    (void)state;
     server_start(&server);
     assert_int_equal(call(&settings, &request, &answer, &err), STATUS_INVALID);
     server_stop(&server);
     client_answer_deinit(&answer);
 }
 
-static void test_only_http_is_spoken(void **state)
+TEST(test_only_http_is_spoken)
 {
     const struct client_settings settings = {.username = NULL};
     const struct client_request request = {
@@ -286,24 +278,6 @@ static void test_only_http_is_spoken(void **state)
     struct client_answer answer;
     struct err err;
 
-    (void)state;
     assert_int_equal(call(&settings, &request, &answer, &err), STATUS_IO);
     client_answer_deinit(&answer);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_request_and_answer_arrive_whole),
-        cmocka_unit_test(test_a_question_in_clear_text_carries_no_password),
-        cmocka_unit_test(test_an_old_answer_without_length_ends_with_the_connection),
-        cmocka_unit_test(test_an_entity_tag_that_does_not_fit_is_none),
-        cmocka_unit_test(test_nobody_listening_means_that_nothing_was_sent),
-        cmocka_unit_test(test_silence_after_the_request_means_that_it_may_have_been_heard),
-        cmocka_unit_test(test_a_connection_that_breaks_means_the_same),
-        cmocka_unit_test(test_an_answer_without_end_is_cut_off),
-        cmocka_unit_test(test_only_http_is_spoken),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

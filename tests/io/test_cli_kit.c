@@ -43,9 +43,23 @@ static void assert_rewritten(const char *before, const char *wanted, const char 
     assert_string_equal(bytes, after);
 }
 
-static void test_a_rewritten_text_keeps_its_comments_and_what_has_not_changed(void **state)
+static void set_up(void)
 {
-    (void)state;
+    test_dir_make(dir);
+    test_path(path, dir, "file");
+    test_ok(ctl_create(&ctl, &err), &err);
+}
+
+static void tear_down(void)
+{
+    ctl_destroy(ctl);
+    test_dir_remove(dir);
+}
+
+AROUND_ALL_TESTS(set_up, tear_down);
+
+TEST(test_a_rewritten_text_keeps_its_comments_and_what_has_not_changed)
+{
     assert_rewritten(
         "---\na: # x\n    b:   '1' # y\n    c: 2 # z\n\n# next\nd: [1]",
         "{a: {b: 1, c: 3, e: 4}, d: [1], f: 5}",
@@ -58,13 +72,12 @@ static void test_a_rewritten_text_keeps_its_comments_and_what_has_not_changed(vo
     assert_rewritten("{\"a\": 1}", "a: 2", "a: 2\n");
 }
 
-static void test_settings_keep_their_mode_and_take_no_mistake(void **state)
+TEST(test_settings_keep_their_mode_and_take_no_mistake)
 {
     static const char before[] = "# mine\nname: n1\n";
     struct settings_file file;
     struct stat info;
 
-    (void)state;
     test_ok(file_replace(path, before, strlen(before), 0640, &err), &err);
     test_ok(settings_file_read(path, &ctl->tree, &file, &err), &err);
     ctl_put_text(ctl, file.root, "name", "a/b");
@@ -78,7 +91,7 @@ static void test_settings_keep_their_mode_and_take_no_mistake(void **state)
     assert_int_equal(info.st_mode & 0777, 0640);
 }
 
-static void test_a_program_gets_all_its_arguments_and_a_time_limit(void **state)
+TEST(test_a_program_gets_all_its_arguments_and_a_time_limit)
 {
     const char *argv[45] = {"sh", "-c", "echo $#; exit 3"};
     struct run run = {
@@ -87,7 +100,6 @@ static void test_a_program_gets_all_its_arguments_and_a_time_limit(void **state)
     };
     char output[16];
 
-    (void)state;
     for (size_t i = 3; i < ARRAY_SIZE(argv) - 1; i++) {
         argv[i] = "x";
     }
@@ -147,9 +159,8 @@ static void assert_run(
     assert_file(expected);
 }
 
-static void test_an_operation_goes_back_after_a_failure_until_its_steps_are_final(void **state)
+TEST(test_an_operation_goes_back_after_a_failure_until_its_steps_are_final)
 {
-    (void)state;
     assert_run(operation_begin, "+c", CTL_FAILED, "+a+b+c-c-b-a");
     assert_run(operation_begin, "+d", CTL_FAILED, "+a+b+c+d");
     assert_run(operation_go_on, "", CTL_OK, "+d");
@@ -176,13 +187,12 @@ static void pose_as_worker(void)
         read(gate[1], &byte, 1) != 0);
 }
 
-static void test_a_second_operation_leaves_a_running_one_alone(void **state)
+TEST(test_a_second_operation_leaves_a_running_one_alone)
 {
     int status;
     pid_t worker;
     char byte;
 
-    (void)state;
     assert_run(operation_check, "", CTL_OK, "+a-a");
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, gate), 0);
     worker = fork();
@@ -249,36 +259,14 @@ static bool shows_notice(const int ends[2], uint64_t quiet_ms, const char *await
     return strstr(said, NOTICE) != NULL;
 }
 
-static void test_a_terminal_is_told_of_the_worker_only_if_that_takes_long(void **state)
+TEST(test_a_terminal_is_told_of_the_worker_only_if_that_takes_long)
 {
     int ends[2];
 
-    (void)state;
     assert_int_equal(openpty(&ends[0], &ends[1], NULL, NULL, NULL), 0);
     assert_false(shows_notice(ends, AWAIT_FOR_EVER, "working"));
     assert_int_equal(openpty(&ends[0], &ends[1], NULL, NULL, NULL), 0);
     assert_true(shows_notice(ends, 100, NOTICE));
     assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
     assert_true(shows_notice(ends, AWAIT_FOR_EVER, "working"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_rewritten_text_keeps_its_comments_and_what_has_not_changed),
-        cmocka_unit_test(test_settings_keep_their_mode_and_take_no_mistake),
-        cmocka_unit_test(test_a_program_gets_all_its_arguments_and_a_time_limit),
-        cmocka_unit_test(test_an_operation_goes_back_after_a_failure_until_its_steps_are_final),
-        cmocka_unit_test(test_a_second_operation_leaves_a_running_one_alone),
-        cmocka_unit_test(test_a_terminal_is_told_of_the_worker_only_if_that_takes_long),
-    };
-    int failures;
-
-    test_dir_make(dir);
-    test_path(path, dir, "file");
-    test_ok(ctl_create(&ctl, &err), &err);
-    failures = cmocka_run_group_tests(tests, NULL, NULL);
-    ctl_destroy(ctl);
-    test_dir_remove(dir);
-    return failures;
 }

@@ -18,9 +18,8 @@ static void expect_lines(const char *before, const char *after)
     assert_true(tree_equal(lines, samenet_admit(&settings->tree, lines, networks, NULL)));
 }
 
-static void test_each_copy_stands_below_its_line(void **state)
+TEST(test_each_copy_stands_below_its_line)
 {
-    (void)state;
     expect_lines(
         "[host all guest samenet reject, 'hostssl a,b all samenet cert map=m # web']",
         "[host all guest samenet reject, host all guest 10.1.0.0/24 reject,"
@@ -32,23 +31,21 @@ static void test_each_copy_stands_below_its_line(void **state)
         " host all all 10.1.0.0/24 md5, host all x 10.1.0.0/24 reject]");
 }
 
-static void test_a_line_that_stands_twice_gets_one_copy(void **state)
+TEST(test_a_line_that_stands_twice_gets_one_copy)
 {
     static const char whole[] = "[" CLIENTS ", " CLIENTS ", host shop app 10.1.0.0/24 md5]";
 
-    (void)state;
     expect_lines(whole, whole);
     expect_lines(
         "[" CLIENTS ", " NODE ", " CLIENTS "]",
         "[" CLIENTS ", host shop app 10.1.0.0/24 md5, " NODE ", " CLIENTS "]");
 }
 
-static void test_other_lines_get_no_copy(void **state)
+TEST(test_other_lines_get_no_copy)
 {
     static const char lines[] = "[host replication all samenet md5, local all samenet peer,"
                                 " '# " CLIENTS "', 'host all all \"samenet\" md5', '']";
 
-    (void)state;
     expect_lines(lines, lines);
     assert_false(samenet_is_used(settings_parse(settings_new(), lines)));
 }
@@ -63,9 +60,8 @@ static bool has_moved(const char *lines, const char *hosts, const char *cluster)
            finding.code == FINDING_SAMENET_MOVED && strstr(finding.text, FAR) != NULL;
 }
 
-static void test_only_clients_that_would_be_refused_are_named(void **state)
+TEST(test_only_clients_that_would_be_refused_are_named)
 {
-    (void)state;
     assert_true(has_moved("[" CLIENTS "]", "a.example," FAR, "{}"));
     assert_true(has_moved("[" CLIENTS ", " NODE "]", "a.example", "{}"));
     assert_true(has_moved("[" CLIENTS ", host all postgres all md5]", FAR, "{}"));
@@ -74,16 +70,4 @@ static void test_only_clients_that_would_be_refused_are_named(void **state)
     assert_false(has_moved("[" CLIENTS ", " NODE "]", NULL, "members: [{host: " FAR "}]"));
     assert_false(has_moved("[" CLIENTS "]", NULL, "{}"));
     assert_false(has_moved("[host all all samenet reject]", FAR, "{}"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_copy_stands_below_its_line),
-        cmocka_unit_test(test_a_line_that_stands_twice_gets_one_copy),
-        cmocka_unit_test(test_other_lines_get_no_copy),
-        cmocka_unit_test(test_only_clients_that_would_be_refused_are_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -35,7 +35,7 @@ static enum options_result parse(
     return options_parse(*count, words, specs, ARRAY_SIZE(specs), stop_early, first);
 }
 
-static void test_values_go_where_the_table_says(void **state)
+TEST(test_values_go_where_the_table_says)
 {
     static const char *const lines[] = {
         "x --force --role any --set a=1 --set b=2 one two",
@@ -44,7 +44,6 @@ static void test_values_go_where_the_table_says(void **state)
         "x --ro any --fo --set a=1 one --set b=2 two",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
         struct values values;
         char *words[WORDS_MAX + 1];
@@ -63,14 +62,13 @@ static void test_values_go_where_the_table_says(void **state)
     }
 }
 
-static void test_options_of_a_command_are_left_for_the_command(void **state)
+TEST(test_options_of_a_command_are_left_for_the_command)
 {
     struct values values;
     char *words[WORDS_MAX + 1];
     int count;
     int first;
 
-    (void)state;
     assert_int_equal(
         parse("x -r any list -f --role all", true, &values, words, &count, &first), OPTIONS_OK);
     assert_string_equal(values.role, "any");
@@ -79,7 +77,7 @@ static void test_options_of_a_command_are_left_for_the_command(void **state)
     assert_string_equal(words[first + 1], "-f");
 }
 
-static void test_help_and_mistakes_are_told_apart(void **state)
+TEST(test_help_and_mistakes_are_told_apart)
 {
     static const struct {
         const char *line;
@@ -94,7 +92,6 @@ static void test_help_and_mistakes_are_told_apart(void **state)
         {"x --force=yes", OPTIONS_WRONG},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct values values;
         char *words[WORDS_MAX + 1];
@@ -136,9 +133,8 @@ static const char *meaning(const char *typed)
     return "nothing";
 }
 
-static void test_a_prefix_must_be_unique(void **state)
+TEST(test_a_prefix_must_be_unique)
 {
-    (void)state;
     assert_string_equal(meaning("--po"), "a mistake");
     assert_string_equal(meaning("--pos=15"), "postgresql");
     assert_string_equal(meaning("--por"), "port");
@@ -148,7 +144,7 @@ static void test_a_prefix_must_be_unique(void **state)
     assert_string_equal(meaning("--=15"), "a mistake");
 }
 
-static void test_a_list_that_is_too_long_is_refused(void **state)
+TEST(test_a_list_that_is_too_long_is_refused)
 {
     char line[1024] = "x";
     struct values values;
@@ -156,7 +152,6 @@ static void test_a_list_that_is_too_long_is_refused(void **state)
     int count;
     int first;
 
-    (void)state;
     for (size_t i = 0; i < OPTIONS_LIST_MAX; i++) {
         memcpy(line + strlen(line), " --set=a", sizeof " --set=a");
     }
@@ -164,17 +159,4 @@ static void test_a_list_that_is_too_long_is_refused(void **state)
     assert_int_equal(values.set.count, OPTIONS_LIST_MAX);
     memcpy(line + strlen(line), " --set=a", sizeof " --set=a");
     assert_int_equal(parse(line, false, &values, words, &count, &first), OPTIONS_WRONG);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_values_go_where_the_table_says),
-        cmocka_unit_test(test_options_of_a_command_are_left_for_the_command),
-        cmocka_unit_test(test_help_and_mistakes_are_told_apart),
-        cmocka_unit_test(test_a_prefix_must_be_unique),
-        cmocka_unit_test(test_a_list_that_is_too_long_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

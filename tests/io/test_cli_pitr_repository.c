@@ -49,18 +49,30 @@ static int check(const char *version, const char *stanza, uint32_t major)
     return run_process(&(struct run){.work = ask, .argument = &question, .output = &output}, &err);
 }
 
-static void test_an_old_pgbackrest_is_refused_unless_the_backups_exist(void **state)
+static void set_up(void)
 {
-    (void)state;
+    test_dir_make(dir);
+    assert_int_equal(chmod(dir, 0755), 0);
+    assert_int_equal(setenv("PATH", DIRS_PATH("%s:/usr/bin:/bin", dir), 1), 0);
+}
+
+static void tear_down(void)
+{
+    test_dir_remove(dir);
+}
+
+AROUND_ALL_TESTS(set_up, tear_down);
+
+TEST(test_an_old_pgbackrest_is_refused_unless_the_backups_exist)
+{
     assert_int_equal(check("2.55.1", NULL, 19), STATUS_INVALID);
     assert_int_equal(check("2.55.1", "ha", 20), STATUS_INVALID);
     assert_int_equal(check("2.55.1", "ha", 19), STATUS_OK);
     assert_non_null(strstr(said, "may be too old"));
 }
 
-static void test_only_a_version_that_cannot_back_up_this_postgresql_is_refused(void **state)
+TEST(test_only_a_version_that_cannot_back_up_this_postgresql_is_refused)
 {
-    (void)state;
     assert_int_equal(check("2.33", NULL, 13), STATUS_OK);
     assert_int_equal(check("2.33", NULL, 14), STATUS_INVALID);
     assert_int_equal(check("2.37", NULL, 14), STATUS_OK);
@@ -68,64 +80,40 @@ static void test_only_a_version_that_cannot_back_up_this_postgresql_is_refused(v
     assert_int_equal(check("2.39", NULL, 15), STATUS_OK);
 }
 
-static void test_the_advice_has_the_installer_of_this_machine(void **state)
+TEST(test_the_advice_has_the_installer_of_this_machine)
 {
     const struct layout *layout = layout_find("");
     const char *end = layout == NULL ? "repository (PGDG)"
                                      : DIRS_PATH(": sudo %s install pgbackrest", layout->installer);
 
-    (void)state;
     assert_true(text_ends_with(repository_advise_install(0), end));
     assert_true(text_ends_with(repository_advise_install(39), end));
     assert_non_null(strstr(repository_advise_install(39), "2.39 or later from the PostgreSQL"));
 }
 
-static void test_a_postgresql_beyond_the_table_gets_a_warning(void **state)
+TEST(test_a_postgresql_beyond_the_table_gets_a_warning)
 {
-    (void)state;
     assert_int_equal(check("2.60.0", NULL, 19), STATUS_OK);
     assert_string_equal(said, "");
     assert_int_equal(check("2.60.0", NULL, 99), STATUS_OK);
     assert_non_null(strstr(said, "which pgBackRest version PostgreSQL 99 requires"));
 }
 
-static void test_a_scan_tries_again_after_an_outage(void **state)
+TEST(test_a_scan_tries_again_after_an_outage)
 {
     const struct recovery recovery = {.backup.stanza = "ha"};
     char *bytes = NULL;
 
-    (void)state;
     install_fake("mkdir $0.tried && exit 49; for last; do :; done; echo wal >$last");
     test_ok(fetch_wal(&recovery, dir, "00000002.history", &bytes, NULL, &err), &err);
     assert_string_equal(bytes, "wal\n");
     free(bytes);
 }
 
-static void test_a_missing_or_damaged_segment_is_no_outage(void **state)
+TEST(test_a_missing_or_damaged_segment_is_no_outage)
 {
-    (void)state;
     assert_false(backups_is_outage(1, ""));
     assert_false(backups_is_outage(42, "repo1: 15-1/0001.gz [FormatError] unexpected eof"));
     assert_false(backups_is_outage(103, "WARN: repo1: [ArchiveMismatchError] unable to retrieve"));
     assert_true(backups_is_outage(42, "repo1: 15-1/0001.gz [HostConnectError] unable to connect"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_old_pgbackrest_is_refused_unless_the_backups_exist),
-        cmocka_unit_test(test_only_a_version_that_cannot_back_up_this_postgresql_is_refused),
-        cmocka_unit_test(test_the_advice_has_the_installer_of_this_machine),
-        cmocka_unit_test(test_a_postgresql_beyond_the_table_gets_a_warning),
-        cmocka_unit_test(test_a_scan_tries_again_after_an_outage),
-        cmocka_unit_test(test_a_missing_or_damaged_segment_is_no_outage),
-    };
-    int failures;
-
-    test_dir_make(dir);
-    assert_int_equal(chmod(dir, 0755), 0);
-    assert_int_equal(setenv("PATH", DIRS_PATH("%s:/usr/bin:/bin", dir), 1), 0);
-    failures = cmocka_run_group_tests(tests, NULL, NULL);
-    test_dir_remove(dir);
-    return failures;
 }

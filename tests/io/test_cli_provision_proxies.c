@@ -6,7 +6,7 @@
 #include "tests/lib/settings.h"
 
 /* People read the example, and `setup` writes the same for their own nodes. */
-static void test_the_example_of_haproxy_is_what_setup_writes(void **state)
+TEST(test_the_example_of_haproxy_is_what_setup_writes)
 {
     const struct plan plan = {
         .nodes =
@@ -21,20 +21,18 @@ static void test_the_example_of_haproxy_is_what_setup_writes(void **state)
     struct text text;
     struct err err;
 
-    (void)state;
     text_init(&text, want, sizeof want);
     proxies_add_haproxy(&plan, &text);
     test_ok(file_read("conf/haproxy.cfg", have, sizeof have, NULL, &err), &err);
     assert_string_equal(want, have);
 }
 
-static void test_only_proxy_machines_open_the_ports_of_the_clients(void **state)
+TEST(test_only_proxy_machines_open_the_ports_of_the_clients)
 {
     struct plan plan = {.nodes = {{.name = "n1", .address = "10.0.0.1"}}, .node_count = 1};
     static char bytes[PROXIES_BYTES];
     struct text text;
 
-    (void)state;
     text_init(&text, bytes, sizeof bytes);
     proxies_add_haproxy(&plan, &text);
     assert_null(strstr(bytes, "bind *"));
@@ -49,7 +47,7 @@ static void test_only_proxy_machines_open_the_ports_of_the_clients(void **state)
     assert_non_null(strstr(bytes, "\n    bind 127.0.0.1:7002\n"));
 }
 
-static void test_a_change_of_members_keeps_what_the_user_has_written(void **state)
+TEST(test_a_change_of_members_keeps_what_the_user_has_written)
 {
     static const char before[] =
         "listen a\n  server n1 10.0.0.1:6432 weight 5\n  # far\n"
@@ -68,7 +66,6 @@ static void test_a_change_of_members_keeps_what_the_user_has_written(void **stat
     char bytes[512];
     struct text text;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         text_init(&text, bytes, sizeof bytes);
         proxies_change_haproxy(before, &cases[i].node, cases[i].is_gone, &text);
@@ -77,7 +74,7 @@ static void test_a_change_of_members_keeps_what_the_user_has_written(void **stat
 }
 
 /* The servers of its backend `waiting` are no nodes. */
-static void test_a_change_of_members_gives_the_file_that_setup_would_write(void **state)
+TEST(test_a_change_of_members_gives_the_file_that_setup_would_write)
 {
     struct plan plan = {.node_count = 0};
     static char before[PROXIES_BYTES];
@@ -85,7 +82,6 @@ static void test_a_change_of_members_gives_the_file_that_setup_would_write(void 
     static char changed[PROXIES_BYTES];
     struct text text;
 
-    (void)state;
     plan.nodes[plan.node_count++] = (struct plan_node){.name = "n1", .address = "fd00::1"};
     text_init(&text, before, sizeof before);
     proxies_add_haproxy(&plan, &text);
@@ -103,13 +99,12 @@ static void test_a_change_of_members_gives_the_file_that_setup_would_write(void 
     assert_string_equal(changed, before);
 }
 
-static void test_pgbouncer_leads_to_the_vip_or_to_haproxy(void **state)
+TEST(test_pgbouncer_leads_to_the_vip_or_to_haproxy)
 {
     struct plan plan = {.vip = "10.0.0.100/24"};
     static char bytes[PROXIES_BYTES];
     struct text text;
 
-    (void)state;
     text_init(&text, bytes, sizeof bytes);
     proxies_add_pgbouncer(&plan, &text);
     assert_non_null(strstr(bytes, "\n* = host=10.0.0.100 port=5432\n"));
@@ -126,13 +121,12 @@ static void test_pgbouncer_leads_to_the_vip_or_to_haproxy(void **state)
 }
 
 /* The init script of the packages before 1.17 gives -d, and looks for the process in this file. */
-static void test_pgbouncer_verifies_the_primary_if_the_nodes_do(void **state)
+TEST(test_pgbouncer_verifies_the_primary_if_the_nodes_do)
 {
     struct plan plan = {.has_pgbouncers = true, .databases_file = "/databases.ini"};
     static char bytes[PROXIES_BYTES];
     struct text text;
 
-    (void)state;
     plan.tls = settings_parse(settings_new(), "{authority_secret: s}");
     text_init(&text, bytes, sizeof bytes);
     proxies_add_pgbouncer(&plan, &text);
@@ -144,29 +138,13 @@ static void test_pgbouncer_verifies_the_primary_if_the_nodes_do(void **state)
     assert_non_null(strstr(bytes, "\nserver_tls_sslmode = prefer\n"));
 }
 
-static void test_pgbouncer_can_start_in_the_background(void **state)
+TEST(test_pgbouncer_can_start_in_the_background)
 {
     const struct plan plan = {.vip = "10.0.0.100/24"};
     static char bytes[PROXIES_BYTES];
     struct text text;
 
-    (void)state;
     text_init(&text, bytes, sizeof bytes);
     proxies_add_pgbouncer(&plan, &text);
     assert_non_null(strstr(bytes, "\npidfile = /var/run/postgresql/pgbouncer.pid\n"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_example_of_haproxy_is_what_setup_writes),
-        cmocka_unit_test(test_only_proxy_machines_open_the_ports_of_the_clients),
-        cmocka_unit_test(test_a_change_of_members_keeps_what_the_user_has_written),
-        cmocka_unit_test(test_a_change_of_members_gives_the_file_that_setup_would_write),
-        cmocka_unit_test(test_pgbouncer_leads_to_the_vip_or_to_haproxy),
-        cmocka_unit_test(test_pgbouncer_verifies_the_primary_if_the_nodes_do),
-        cmocka_unit_test(test_pgbouncer_can_start_in_the_background),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -105,26 +105,24 @@ static enum status fetch(const char *code, handout_keep *keeper, const char *tex
     return status;
 }
 
-static void test_large_settings_arrive_whole(void **state)
+TEST(test_large_settings_arrive_whole)
 {
     static char text[200 << 10];
     struct world world;
     struct err err;
 
-    (void)state;
     memset(text, 'x', sizeof text - 1);
     begin(&world, text, 1);
     test_ok(fetch(world.code, keep, text, &err), &err);
     end(&world);
 }
 
-static void test_dashes_and_capitals_do_not_matter(void **state)
+TEST(test_dashes_and_capitals_do_not_matter)
 {
     struct world world;
     char typed[HANDOUT_CODE_SIZE] = "";
     struct err err;
 
-    (void)state;
     begin(&world, "text", 1);
     for (size_t i = 0, j = 0; world.code[i] != '\0'; i++) {
         const char letter = world.code[i];
@@ -137,13 +135,12 @@ static void test_dashes_and_capitals_do_not_matter(void **state)
     end(&world);
 }
 
-static void test_a_wrong_code_gets_nothing_and_does_no_harm(void **state)
+TEST(test_a_wrong_code_gets_nothing_and_does_no_harm)
 {
     struct world world;
     char wrong[HANDOUT_CODE_SIZE];
     struct err err;
 
-    (void)state;
     begin(&world, "text", 1);
     memcpy(wrong, world.code, sizeof wrong);
     wrong[18] = wrong[18] == 'a' ? 'b' : 'a';
@@ -155,12 +152,11 @@ static void test_a_wrong_code_gets_nothing_and_does_no_harm(void **state)
     assert_string_equal(refused_why, "wrong code");
 }
 
-static void test_a_machine_that_could_not_keep_them_comes_again(void **state)
+TEST(test_a_machine_that_could_not_keep_them_comes_again)
 {
     struct world world;
     struct err err;
 
-    (void)state;
     begin(&world, "text", 1);
     assert_int_equal(fetch(world.code, keep_nothing, "text", &err), STATUS_IO);
     assert_string_equal(err.text, "the disk is full");
@@ -176,23 +172,21 @@ static enum status keep_slowly(void *owner, char *text, struct err *err)
     return keep(owner, text, err);
 }
 
-static void test_a_machine_may_take_long_to_keep_them(void **state)
+TEST(test_a_machine_may_take_long_to_keep_them)
 {
     struct world world;
     struct err err;
 
-    (void)state;
     begin(&world, "text", 1);
     test_ok(fetch(world.code, keep_slowly, "text", &err), &err);
     end(&world);
 }
 
-static void test_each_node_gets_its_settings_once(void **state)
+TEST(test_each_node_gets_its_settings_once)
 {
     struct world world;
     struct err err;
 
-    (void)state;
     begin(&world, "text", 2);
     test_ok(fetch(world.code, keep, "text", &err), &err);
     assert_int_equal(fetch(world.code, keep, "text", &err), STATUS_REFUSED);
@@ -210,13 +204,12 @@ static const char *let_time_pass(void *owner, const char *name)
     return NULL;
 }
 
-static void test_the_code_expires(void **state)
+TEST(test_the_code_expires)
 {
     struct meeting meeting = {.address = "127.0.22.23"}; /* No other test listens there. */
     const struct meeting_call call = {.command = "join", .excuse = let_time_pass};
     struct err err;
 
-    (void)state;
     meeting_add(&meeting, "n2", "127.0.0.1", "text");
     assert_int_equal(meeting_open(&meeting, &call, &err), STATUS_TIMEOUT);
     assert_non_null(strstr(err.text, "n2 has not connected, and the code has expired"));
@@ -224,7 +217,7 @@ static void test_the_code_expires(void **state)
         handout_fetch(meeting.address, HANDOUT_PORT, meeting.code, NULL, NULL, &err), STATUS_IO);
 }
 
-static void test_silent_strangers_keep_nobody_out(void **state)
+TEST(test_silent_strangers_keep_nobody_out)
 {
     const struct sockaddr_in address = {
         .sin_family = AF_INET, .sin_port = htons(PORT), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -232,7 +225,6 @@ static void test_silent_strangers_keep_nobody_out(void **state)
     int fds[150];
     struct err err;
 
-    (void)state;
     begin(&world, "text", 1);
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         fds[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -243,20 +235,4 @@ static void test_silent_strangers_keep_nobody_out(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         (void)close(fds[i]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_large_settings_arrive_whole),
-        cmocka_unit_test(test_dashes_and_capitals_do_not_matter),
-        cmocka_unit_test(test_a_wrong_code_gets_nothing_and_does_no_harm),
-        cmocka_unit_test(test_a_machine_that_could_not_keep_them_comes_again),
-        cmocka_unit_test(test_a_machine_may_take_long_to_keep_them),
-        cmocka_unit_test(test_each_node_gets_its_settings_once),
-        cmocka_unit_test(test_the_code_expires),
-        cmocka_unit_test(test_silent_strangers_keep_nobody_out),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -26,7 +26,21 @@ static struct pgconf read_conf(const char *text)
     return conf;
 }
 
-static void test_a_line_is_read_as_postgresql_reads_it(void **state)
+static void set_up(void)
+{
+    test_dir_make(dir);
+    test_ok(ctl_create(&ctl, &err), &err);
+}
+
+static void tear_down(void)
+{
+    ctl_destroy(ctl);
+    test_dir_remove(dir);
+}
+
+AROUND_ALL_TESTS(set_up, tear_down);
+
+TEST(test_a_line_is_read_as_postgresql_reads_it)
 {
     static const struct {
         const char *line;
@@ -39,7 +53,6 @@ static void test_a_line_is_read_as_postgresql_reads_it(void **state)
         {"a.b=1\na.b=''\n#a.b=3",      ""         },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct pgconf conf = read_conf(cases[i].line);
 
@@ -49,11 +62,10 @@ static void test_a_line_is_read_as_postgresql_reads_it(void **state)
     }
 }
 
-static void test_includes_are_followed_in_order_and_only_within_the_directory(void **state)
+TEST(test_includes_are_followed_in_order_and_only_within_the_directory)
 {
     struct pgconf conf;
 
-    (void)state;
     test_ok(file_make_dirs(DIRS_PATH("%s/conf.d/folder.conf", dir), 0700, &err), &err);
     put("conf.d/1.conf", "a = 1\nb = 1");
     put("conf.d/2.conf", "INCLUDE = 'more'");
@@ -67,11 +79,10 @@ static void test_includes_are_followed_in_order_and_only_within_the_directory(vo
     assert_string_equal(conf.missing->first->text, "/dev/null");
 }
 
-static void test_each_way_in_replaces_three_defaults_and_keeps_what_was_chosen(void **state)
+TEST(test_each_way_in_replaces_three_defaults_and_keeps_what_was_chosen)
 {
     static const unsigned ways[] = {IMPORT_OF_SERVER, IMPORT_OF_BACKUP};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(ways); i++) {
         const unsigned with_backups = ways[i] | IMPORT_GETS_BACKUPS;
 
@@ -87,32 +98,13 @@ static void test_each_way_in_replaces_three_defaults_and_keeps_what_was_chosen(v
     }
 }
 
-static void test_only_a_backup_leaves_the_places_of_its_machine_behind(void **state)
+TEST(test_only_a_backup_leaves_the_places_of_its_machine_behind)
 {
     static const char name[] = "unix_socket_directories";
 
-    (void)state;
     assert_true(import_keeps(name, "/tmp , \"/tmp\",.", IMPORT_OF_BACKUP));
     assert_false(import_keeps(name, "/tmp, /no/such", IMPORT_OF_BACKUP));
     assert_true(import_keeps(name, "/no/such", IMPORT_OF_SERVER));
     assert_false(import_keeps("archive_command", "cp", IMPORT_OF_BACKUP));
     assert_true(import_keeps("archive_command", "cp", IMPORT_OF_SERVER));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_line_is_read_as_postgresql_reads_it),
-        cmocka_unit_test(test_includes_are_followed_in_order_and_only_within_the_directory),
-        cmocka_unit_test(test_each_way_in_replaces_three_defaults_and_keeps_what_was_chosen),
-        cmocka_unit_test(test_only_a_backup_leaves_the_places_of_its_machine_behind),
-    };
-    int failures;
-
-    test_dir_make(dir);
-    test_ok(ctl_create(&ctl, &err), &err);
-    failures = cmocka_run_group_tests(tests, NULL, NULL);
-    ctl_destroy(ctl);
-    test_dir_remove(dir);
-    return failures;
 }

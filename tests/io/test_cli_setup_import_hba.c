@@ -21,29 +21,17 @@ static void assert_imported(const char *file, uint32_t major, const char *items)
     ctl_destroy(ctl);
 }
 
-static void test_the_version_decides_whether_a_line_continues(void **state)
+TEST(test_the_version_decides_whether_a_line_continues)
 {
     static const char file[] = "# a \\\r\nlocal a b md5\r\n\r\n host a \\\r\n b all md5 # why";
 
-    (void)state;
     assert_imported(file, 14, "[host a  b all md5 # why]");
     assert_imported(file, 13, "[local a b md5][host a \\][b all md5 # why]");
 }
 
-static void test_another_encoding_costs_a_comment_but_never_a_rule(void **state)
+TEST(test_another_encoding_costs_a_comment_but_never_a_rule)
 {
-    (void)state;
     assert_imported(
         "# f\xfcr\nlocal \"#\" \\\nb md5 # f\xfcr\nlocal a j\xf6rg md5\n", 14,
         "[local \"#\" b md5][NOT UTF-8 in f, line 4: local a j?rg md5]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_version_decides_whether_a_line_continues),
-        cmocka_unit_test(test_another_encoding_costs_a_comment_but_never_a_rule),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,7 +41,7 @@ static const char *narrowed_for(const char *listens)
     return narrowed(&reach);
 }
 
-static void test_behind_localhost_each_method_is_narrowed_to_loopback(void **state)
+TEST(test_behind_localhost_each_method_is_narrowed_to_loopback)
 {
     static const char expected[] =
         "local all a peer\nhost all b 127.0.0.1/32 trust\nhost all c 127.0.0.1/32 md5\n"
@@ -49,7 +49,6 @@ static void test_behind_localhost_each_method_is_narrowed_to_loopback(void **sta
         "host all f all reject\nhostssl all h ::1/128 cert\nhost all i 127.0.0.1/32 trust\n";
     struct reach reach;
 
-    (void)state;
     assert_string_equal(narrowed_for(NULL), expected);
     assert_string_equal(narrowed_for("127.0.0.1, \"::1\""), expected);
     assert_string_equal(narrowed_for(""), "local all a peer\nhost all f all reject\n");
@@ -80,14 +79,13 @@ static const struct reach *one_of_two(void)
     return &reach;
 }
 
-static void test_a_wildcard_keeps_the_rules_of_its_family(void **state)
+TEST(test_a_wildcard_keeps_the_rules_of_its_family)
 {
     struct reach reach = {
         .has_loopback = true, .has_family = {false, true},
              .network_count = 1
     };
 
-    (void)state;
     assert_string_equal(
         narrowed_for("*"),
         "local all a peer\nhost all b 0.0.0.0/0 trust\nhost all c all md5\n"
@@ -104,9 +102,8 @@ static void test_a_wildcard_keeps_the_rules_of_its_family(void **state)
     assert_null(strstr(narrowed_for("0.0.0.0"), "samenet"));
 }
 
-static void test_one_network_of_several_replaces_the_rules_for_everybody(void **state)
+TEST(test_one_network_of_several_replaces_the_rules_for_everybody)
 {
-    (void)state;
     assert_string_equal(
         narrowed(one_of_two()),
         "local all a peer\nhost all b 10.0.0.0/24 trust\nhost all c 10.0.0.0/24 md5\n"
@@ -114,7 +111,7 @@ static void test_one_network_of_several_replaces_the_rules_for_everybody(void **
         "host all f all reject\nhost all g .web md5\n");
 }
 
-static void test_a_rule_stays_only_if_all_its_clients_came_by_a_listening_interface(void **state)
+TEST(test_a_rule_stays_only_if_all_its_clients_came_by_a_listening_interface)
 {
     static const char *const cases[][2] = {
         {"[host a b 10.0.0.0/8 trust]",    "host a b 10.0.0.0/24 trust\n"  },
@@ -130,26 +127,23 @@ static void test_a_rule_stays_only_if_all_its_clients_came_by_a_listening_interf
         {"[host a b 10.0.0.0/8 reject]",   "host a b 10.0.0.0/8 reject\n"  },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_string_equal(narrowed_list(one_of_two(), cases[i][0]), cases[i][1]);
     }
 }
 
-static void test_no_login_gets_a_weaker_method(void **state)
+TEST(test_no_login_gets_a_weaker_method)
 {
-    (void)state;
     assert_string_equal(
         narrowed_list(one_of_two(), "[host a b 10.0.0.0/8 md5, host a all 10.5.0.0/16 trust]"),
         "host a b 10.0.0.0/24 md5\nhost a b 10.5.0.0/16 md5\nhost a all 10.5.0.0/16 trust\n");
 }
 
-static void test_unknown_networks_keep_only_the_rules_that_ask_for_a_secret(void **state)
+TEST(test_unknown_networks_keep_only_the_rules_that_ask_for_a_secret)
 {
     static const char list[] = "[host a b 10.0.0.0/8 trust, host a c all md5, host a d all ident]";
     struct reach reach;
 
-    (void)state;
     reach_guess("localhost,10.0.0.1", &reach);
     assert_string_equal(
         narrowed_list(&reach, list),
@@ -160,14 +154,13 @@ static void test_unknown_networks_keep_only_the_rules_that_ask_for_a_secret(void
         "host a b 10.0.0.0/8 trust\nhost a c all md5\nhost a d all ident\n");
 }
 
-static void test_routes_are_read_as_the_kernel_prints_them(void **state)
+TEST(test_routes_are_read_as_the_kernel_prints_them)
 {
 #define ZEROS \
     " 00000000000000000000000000000000 00 00000000000000000000000000000000 00000100 1 0 1 "
     const struct reach_network six = network("fd00:1::/33");
     struct import_route route;
 
-    (void)state;
     assert_false(import_parse_route("Iface\tDestination\tGateway \tFlags\n", true, &route));
     assert_true(import_parse_route("wg0\t0A00000A\t0\t1\t0\t0\t0\tFFFFFFFF\t0\n", true, &route));
     assert_string_equal(route.interface, "wg0");
@@ -179,19 +172,4 @@ static void test_routes_are_read_as_the_kernel_prints_them(void **state)
     assert_memory_equal(route.mask.bytes, six.mask.bytes, 16);
     assert_false(
         import_parse_route("fe800000000000000000000000000000 40" ZEROS "eth0\n", false, &route));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_behind_localhost_each_method_is_narrowed_to_loopback),
-        cmocka_unit_test(test_a_wildcard_keeps_the_rules_of_its_family),
-        cmocka_unit_test(test_one_network_of_several_replaces_the_rules_for_everybody),
-        cmocka_unit_test(test_a_rule_stays_only_if_all_its_clients_came_by_a_listening_interface),
-        cmocka_unit_test(test_no_login_gets_a_weaker_method),
-        cmocka_unit_test(test_unknown_networks_keep_only_the_rules_that_ask_for_a_secret),
-        cmocka_unit_test(test_routes_are_read_as_the_kernel_prints_them),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ static const char *keep(const char *log, bool is_journal)
     return kept;
 }
 
-static void test_no_statement_detail_or_value_stays(void **state)
+TEST(test_no_statement_detail_or_value_stays)
 {
     static const char *const entries[] = {
         "ERROR:  invalid input syntax for type integer: \"ROW\"",
@@ -45,7 +45,6 @@ static void test_no_statement_detail_or_value_stays(void **state)
     };
     char log[LOG_SIZE];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(entries); i++) {
         (void)snprintf(log, sizeof log, PREFIX "%s", entries[i]);
         if (strstr(keep(entries[i], false), "ROW") != NULL ||
@@ -55,7 +54,7 @@ static void test_no_statement_detail_or_value_stays(void **state)
     }
 }
 
-static void test_what_explains_a_failure_of_the_server_stays(void **state)
+TEST(test_what_explains_a_failure_of_the_server_stays)
 {
     static const char log[] = PREFIX
         "LOG:  could not open file \"pg_wal/1\": Permission denied\n" PREFIX
@@ -65,16 +64,14 @@ static void test_what_explains_a_failure_of_the_server_stays(void **state)
         "cp: cannot stat '/archive/1': No such file or directory\n"
         "2027-01-06 06:00:01,000 WARNING: \"n2\" does not stream: no route\n";
 
-    (void)state;
     assert_string_equal(keep(log, false), log);
     assert_string_equal(
         keep("ERROR:  value \"9\" is out of range\nSTATEMENT:  a\n\tb\n", false),
         "ERROR:  value ***** is out of range\nSTATEMENT:  *****\n");
 }
 
-static void test_the_journal_has_its_own_words_before_each_line(void **state)
+TEST(test_the_journal_has_its_own_words_before_each_line)
 {
-    (void)state;
     assert_string_equal(
         keep(JOURNAL "STATEMENT:  ROW\n" JOURNAL "        ROW\n" JOURNAL "INFO: next\n", true),
         JOURNAL "STATEMENT:  *****\n" JOURNAL "INFO: next\n");
@@ -83,16 +80,15 @@ static void test_the_journal_has_its_own_words_before_each_line(void **state)
         JOURNAL "[7-1] LOG:  statement: *****\n");
 }
 
-static void test_the_rest_of_a_line_that_was_cut_is_left_out(void **state)
+TEST(test_the_rest_of_a_line_that_was_cut_is_left_out)
 {
     char log[LOG_SIZE];
 
-    (void)state;
     (void)snprintf(log, sizeof log, "STATEMENT:  %05000d\n%05000d\nROW\nnext\n", 0, 0);
     assert_string_equal(keep(log, false), "STATEMENT:  *****\nnext\n");
 }
 
-static void test_csv_and_json_become_lines_with_labels(void **state)
+TEST(test_csv_and_json_become_lines_with_labels)
 {
     static const char wanted[] = PREFIX "ERROR:  bad \"a,\n\tb\"\n" PREFIX "CONTEXT:  COPY t\n";
     char csv[] = "the end of a ROW\",,\n"
@@ -105,24 +101,10 @@ static void test_csv_and_json_become_lines_with_labels(void **state)
     char plain[LOG_SIZE];
     struct text text;
 
-    (void)state;
     text_init(&text, plain, sizeof plain);
     log_formats_add_csv(csv, &text);
     assert_string_equal(plain, wanted);
     text_init(&text, plain, sizeof plain);
     log_formats_add_json(json, &text);
     assert_string_equal(plain, wanted);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_no_statement_detail_or_value_stays),
-        cmocka_unit_test(test_what_explains_a_failure_of_the_server_stays),
-        cmocka_unit_test(test_the_journal_has_its_own_words_before_each_line),
-        cmocka_unit_test(test_the_rest_of_a_line_that_was_cut_is_left_out),
-        cmocka_unit_test(test_csv_and_json_become_lines_with_labels),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

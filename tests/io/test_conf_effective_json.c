@@ -16,14 +16,13 @@ static enum status read_text(const struct conf *conf, const char *json, struct c
     return conf_effective_create(conf, json, strlen(json), &problems, out, &err);
 }
 
-static void test_the_settings_of_the_node_stand_above_those_of_the_cluster(void **state)
+TEST(test_the_settings_of_the_node_stand_above_those_of_the_cluster)
 {
     static const char *const environment[] = {
         "PGBATON_CONFIGURATION={name: n1, scope: demo, postgresql: {use_pg_rewind: false}}", NULL};
     struct conf_effective *effective;
     struct conf_file file;
 
-    (void)state;
     problems_init(&problems);
     assert_int_equal(conf_load(&file, NULL, environment, CONF_CHECK_CTL, &problems), STATUS_OK);
     assert_int_equal(
@@ -41,12 +40,11 @@ static void test_the_settings_of_the_node_stand_above_those_of_the_cluster(void 
     conf_unload(&file);
 }
 
-static void test_what_cannot_be_read_has_its_default(void **state)
+TEST(test_what_cannot_be_read_has_its_default)
 {
     const struct conf conf = {.name = "n1"};
     struct conf_effective *effective;
 
-    (void)state;
     assert_int_equal(read_text(&conf, "{\"ttl\": ", &effective), STATUS_INVALID);
     assert_int_equal(effective->dynamic.ttl_ms, 2000);
     assert_null(effective->parameters);
@@ -59,7 +57,7 @@ static void test_what_cannot_be_read_has_its_default(void **state)
 }
 
 /* What the API has accepted every node has to be able to read. */
-static void test_the_longest_configuration_has_room_whatever_is_in_it(void **state)
+TEST(test_the_longest_configuration_has_room_whatever_is_in_it)
 {
     enum {
         LENGTH = 49151
@@ -68,7 +66,6 @@ static void test_the_longest_configuration_has_room_whatever_is_in_it(void **sta
     struct conf_effective *effective;
     char *text = malloc(LENGTH + 1);
 
-    (void)state;
     assert_non_null(text);
     (void)strcpy(text, "{\"postgresql\": {\"a\": [");
     for (size_t i = strlen(text); i < LENGTH - 6; i += 3) {
@@ -78,15 +75,4 @@ static void test_the_longest_configuration_has_room_whatever_is_in_it(void **sta
     assert_int_equal(read_text(&conf, text, &effective), STATUS_OK);
     conf_effective_destroy(effective);
     free(text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_settings_of_the_node_stand_above_those_of_the_cluster),
-        cmocka_unit_test(test_what_cannot_be_read_has_its_default),
-        cmocka_unit_test(test_the_longest_configuration_has_room_whatever_is_in_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,9 +63,8 @@ static const struct {
   /* clang-format on */
 };
 
-static void test_a_new_node_is_told_what_would_fail_later(void **state)
+TEST(test_a_new_node_is_told_what_would_fail_later)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const char *said = node_file_validate(cases[i].yaml);
 
@@ -76,15 +75,14 @@ static void test_a_new_node_is_told_what_would_fail_later(void **state)
 }
 
 /* A release has started with each of them. */
-static void test_the_daemon_starts_all_the_same(void **state)
+TEST(test_the_daemon_starts_all_the_same)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_string_equal(node_file_load(cases[i].yaml, CONF_CHECK_START, false), "");
     }
 }
 
-static void test_a_misspelt_key_is_named_beside_a_wrong_value(void **state)
+TEST(test_a_misspelt_key_is_named_beside_a_wrong_value)
 {
     static const char *const misspelt[][2] = {
   /* clang-format off */
@@ -96,7 +94,6 @@ static void test_a_misspelt_key_is_named_beside_a_wrong_value(void **state)
   /* clang-format on */
     };
 
-    (void)state;
     for (size_t i = 0; i < 2 * ARRAY_SIZE(misspelt); i++) {
         char yaml[256];
         const char *said;
@@ -108,12 +105,11 @@ static void test_a_misspelt_key_is_named_beside_a_wrong_value(void **state)
     }
 }
 
-static void test_neither_many_warnings_nor_a_long_value_hide_what_is_wrong(void **state)
+TEST(test_neither_many_warnings_nor_a_long_value_hide_what_is_wrong)
 {
     char yaml[8192];
     struct text text;
 
-    (void)state;
     text_init(&text, yaml, sizeof yaml);
     for (int i = 0; i < 2 * PROBLEMS_MAX; i++) {
         text_addf(&text, "own%d: 1\n", i);
@@ -123,29 +119,15 @@ static void test_neither_many_warnings_nor_a_long_value_hide_what_is_wrong(void 
     assert_null(strchr(node_file_validate(yaml), '\033'));
 }
 
-static void test_tls_that_the_new_cluster_lacks_is_a_warning(void **state)
+TEST(test_tls_that_the_new_cluster_lacks_is_a_warning)
 {
     static const char without[] = USERS("replication: {sslmode: verify-ca}");
     static const char self_signed[] = USERS("replication: {sslmode: require}");
     static const char with[] =
         PG("authentication: {replication: {sslmode: require}}, parameters: {ssl: on}");
 
-    (void)state;
     assert_string_equal(node_file_validate(without), "");
     assert_non_null(strstr(node_file_load(without, CONF_CHECK_STRICT, true), "required TLS"));
     assert_null(strstr(node_file_load(self_signed, CONF_CHECK_STRICT, true), "required TLS"));
     assert_null(strstr(node_file_load(with, CONF_CHECK_STRICT, true), "required TLS"));
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_new_node_is_told_what_would_fail_later),
-        cmocka_unit_test(test_the_daemon_starts_all_the_same),
-        cmocka_unit_test(test_a_misspelt_key_is_named_beside_a_wrong_value),
-        cmocka_unit_test(test_neither_many_warnings_nor_a_long_value_hide_what_is_wrong),
-        cmocka_unit_test(test_tls_that_the_new_cluster_lacks_is_a_warning),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

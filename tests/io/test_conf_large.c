@@ -139,9 +139,8 @@ static double work_s(const struct shape *shape, size_t bytes, unsigned times)
 }
 
 /* Linear work takes as long for both, and quadratic work takes PARTS times as long. */
-static void test_one_large_configuration_costs_about_as_much_as_its_parts(void **state)
+TEST(test_one_large_configuration_costs_about_as_much_as_its_parts)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(shapes); i++) {
         const double parts_s = 8 * work_s(&shapes[i], LIMITS_CONFIG_BYTES / PARTS, PARTS / 8);
         const double whole_s = work_s(&shapes[i], LIMITS_CONFIG_BYTES, 1);
@@ -150,13 +149,4 @@ static void test_one_large_configuration_costs_about_as_much_as_its_parts(void *
             fail_msg("%s took %.1f s, and its parts %.1f s", shapes[i].head, whole_s, parts_s);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_large_configuration_costs_about_as_much_as_its_parts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -167,13 +167,12 @@ static void fill_and_pass(const struct example *example, size_t max)
     }
 }
 
-static void test_each_limit_can_be_filled_and_one_more_is_refused_by_name(void **state)
+TEST(test_each_limit_can_be_filled_and_one_more_is_refused_by_name)
 {
     size_t count = 0;
     const struct limits_row *rows = limits_rows(&count);
     uint64_t tried = 0;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(examples); i++) {
         const struct limits_row *row = limits_find(examples[i].path, examples[i].measure);
 
@@ -189,9 +188,8 @@ static void test_each_limit_can_be_filled_and_one_more_is_refused_by_name(void *
     assert_int_equal(limits_find("restapi.listen", LIMITS_ITEMS)->max, LISTEN_MAX);
 }
 
-static void test_a_key_of_the_cluster_is_not_taken_for_one_of_a_node(void **state)
+TEST(test_a_key_of_the_cluster_is_not_taken_for_one_of_a_node)
 {
-    (void)state;
     assert_string_equal(node_file_validate(DCS("vip: [1, 2, 3, 4, 5]")), "");
 }
 
@@ -260,7 +258,7 @@ static void add_others(struct text *page)
 }
 
 /* REWRITE=1 in the environment rewrites the page; `make docs` does that. */
-static void test_the_manual_has_each_limit(void **state)
+TEST(test_the_manual_has_each_limit)
 {
     static const char path[] = "docs/reference/limits.md";
     static char want[16384];
@@ -268,7 +266,6 @@ static void test_the_manual_has_each_limit(void **state)
     struct text page;
     struct err err;
 
-    (void)state;
     text_init(&page, want, sizeof want);
     text_add(
         &page, "# Limits\n\n"
@@ -289,15 +286,4 @@ static void test_the_manual_has_each_limit(void **state)
     if (strcmp(want, have) != 0) {
         fail_msg("%s is stale: run \"make docs\"", path);
     }
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_limit_can_be_filled_and_one_more_is_refused_by_name),
-        cmocka_unit_test(test_a_key_of_the_cluster_is_not_taken_for_one_of_a_node),
-        cmocka_unit_test(test_the_manual_has_each_limit),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

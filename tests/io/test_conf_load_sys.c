@@ -20,7 +20,7 @@ struct world {
 
 static const char *const no_environment[] = {NULL};
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
 
@@ -28,19 +28,19 @@ static int set_up(void **state)
     test_path(world.path, world.dir, "pgbaton.yaml");
     world.settings = settings_new();
     world.file = (struct conf_file){.memory = NULL};
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     conf_unload(&world->file);
     conf_unload(&world->file);
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void write_file(const struct world *world, const char *name, const char *text)
 {
@@ -58,9 +58,9 @@ static enum status load(struct world *world, const char *path, const char *const
     return conf_load(&world->file, path, environment, CONF_CHECK_CTL, &world->settings->problems);
 }
 
-static void test_a_file(void **state)
+TEST(test_a_file)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_file(world, "pgbaton.yaml", "scope: demo\nname: n1\n");
     assert_int_equal(load(world, world->path, no_environment), STATUS_OK);
@@ -68,9 +68,9 @@ static void test_a_file(void **state)
     settings_assert_counts(world->settings, 0, 0);
 }
 
-static void test_a_directory_in_the_order_of_names(void **state)
+TEST(test_a_directory_in_the_order_of_names)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_file(world, "10-base.yml", "scope: demo\nname: n1\nlog: {level: DEBUG, file_num: 9}\n");
     write_file(world, "20-node.yaml", "name: n2\nlog: {file_num: null, dir: /x}\n");
@@ -84,9 +84,9 @@ static void test_a_directory_in_the_order_of_names(void **state)
     assert_string_equal(world->file.conf.log.dir, "/x");
 }
 
-static void test_a_bad_file_does_not_hide_the_next_one(void **state)
+TEST(test_a_bad_file_does_not_hide_the_next_one)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_file(world, "a.yml", "a: 1\na: 2\n");
     write_file(world, "b.yml", "b: [\n");
@@ -96,9 +96,9 @@ static void test_a_bad_file_does_not_hide_the_next_one(void **state)
     settings_assert_counts(world->settings, 2, 0);
 }
 
-static void test_what_is_not_there_is_said_and_nothing_else(void **state)
+TEST(test_what_is_not_there_is_said_and_nothing_else)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     assert_int_equal(load(world, world->path, no_environment), STATUS_NOT_FOUND);
     settings_assert_counts(world->settings, 1, 0);
@@ -108,18 +108,18 @@ static void test_what_is_not_there_is_said_and_nothing_else(void **state)
     assert_null(world->file.memory);
 }
 
-static void test_a_file_that_is_no_map_is_refused(void **state)
+TEST(test_a_file_that_is_no_map_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_file(world, "pgbaton.yaml", "- a\n- b\n");
     assert_int_equal(load(world, world->path, no_environment), STATUS_INVALID);
     settings_assert_error(world->settings, "settings must be a map");
 }
 
-static void test_variables_stand_over_the_file(void **state)
+TEST(test_variables_stand_over_the_file)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const char *const environment[] = {
         "PATH=/bin",
         "PGBATON_NAME=winner",
@@ -147,9 +147,9 @@ static void test_variables_stand_over_the_file(void **state)
     assert_int_equal(world->file.conf.log.level, 3);
 }
 
-static void test_a_wrong_variable_is_named(void **state)
+TEST(test_a_wrong_variable_is_named)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const char *const environment[] = {
         "PATRONI_RAFT_HEARTBEAT=never",
         "PATRONI_ETCD_HOSTS=h:2379",
@@ -180,9 +180,9 @@ static void test_a_wrong_variable_is_named(void **state)
         world->settings, "PATRONI_RAFT_HEARTBEAT: raft.heartbeat: \"never\" is not valid");
 }
 
-static void test_one_variable_may_hold_everything(void **state)
+TEST(test_one_variable_may_hold_everything)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const char *const environment[] = {
         "PATRONI_NAME=ignored", "PATRONI_CONFIGURATION=scope: s\nname: inner\n", NULL};
 
@@ -195,17 +195,17 @@ static void test_one_variable_may_hold_everything(void **state)
     assert_string_equal(world->file.conf.name, "ignored");
 }
 
-static void test_without_a_file_variables_are_enough(void **state)
+TEST(test_without_a_file_variables_are_enough)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     assert_int_equal(load(world, NULL, (const char *const[]){"PATRONI_NAME=n1", NULL}), STATUS_OK);
     assert_string_equal(world->file.conf.name, "n1");
 }
 
-static void test_a_path_of_a_shell_is_refused(void **state)
+TEST(test_a_path_of_a_shell_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_file(world, "pgbaton.yaml", "name: n1\npostgresql:\n  data_dir: ~/data\n");
     assert_int_equal(load(world, world->path, no_environment), STATUS_INVALID);
@@ -214,9 +214,9 @@ static void test_a_path_of_a_shell_is_refused(void **state)
         world->settings, "pgbaton.yaml:3: postgresql.data_dir: \"~/data\" is not a valid path");
 }
 
-static void test_a_file_that_is_too_long_is_refused(void **state)
+TEST(test_a_file_that_is_too_long_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     static char text[CONF_FILE_BYTES + 16];
 
     memset(text, '#', sizeof text - 1);
@@ -225,9 +225,9 @@ static void test_a_file_that_is_too_long_is_refused(void **state)
     settings_assert_counts(world->settings, 1, 0);
 }
 
-static void test_a_file_that_fills_the_memory_is_refused(void **state)
+TEST(test_a_file_that_fills_the_memory_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     static char text[CONF_FILE_BYTES];
 
     /* Short entries: each costs a node, many times its own length. */
@@ -255,9 +255,9 @@ static int check_into(const char *settings, const char *output)
     return status;
 }
 
-static void test_checking_prints_one_line_per_problem(void **state)
+TEST(test_checking_prints_one_line_per_problem)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char output[TEST_PATH_SIZE];
     char text[4096];
     struct err err;
@@ -273,9 +273,9 @@ static void test_checking_prints_one_line_per_problem(void **state)
 }
 
 /* What is left to do is the one thing that nobody can do for the user: the passwords. */
-static void test_the_shipped_samples_lack_only_passwords(void **state)
+TEST(test_the_shipped_samples_lack_only_passwords)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     static const char *const samples[] = {
         "conf/n1.yaml", "conf/n2.yaml", "conf/n3.yaml", "conf/pgbaton.yaml"};
     char output[TEST_PATH_SIZE];
@@ -304,7 +304,7 @@ static void test_the_shipped_samples_lack_only_passwords(void **state)
  * REWRITE=1 in the environment writes the example anew; `make docs` does that. Without it
  * the test fails when keys.h has changed and the example has not.
  */
-static void test_the_example_is_what_the_list_of_keys_says(void **state)
+TEST(test_the_example_is_what_the_list_of_keys_says)
 {
     static const char path[] = "conf/pgbaton.yaml";
     static char want[SAMPLE_BYTES];
@@ -312,7 +312,6 @@ static void test_the_example_is_what_the_list_of_keys_says(void **state)
     struct text text;
     struct err err;
 
-    (void)state;
     text_init(&text, want, sizeof want);
     sample_add_all(&text);
     assert_false(text_overflowed(&text));
@@ -346,7 +345,7 @@ static enum status load_strictly(struct world *world, const char *text)
  * tests/io/tutorials has files in the style of what people find, each with the section of a store.
  * With that of raft beside it they are accepted as they are; without it they say what to write.
  */
-static void test_files_of_tutorials_need_the_section_raft_and_nothing_else(void **state)
+TEST(test_files_of_tutorials_need_the_section_raft_and_nothing_else)
 {
     static const char three[] = "partner_addrs: ['10.9.0.1', '10.9.0.2', '10.9.0.3']";
     static const char one[] = "partner_addrs: ['127.0.0.1:2223', '127.0.0.1:2224']";
@@ -366,7 +365,7 @@ static void test_files_of_tutorials_need_the_section_raft_and_nothing_else(void 
         {"operator.yml",     "kubernetes", "10.9.0.1",  three},
         {"one-machine.yml",  "etcd",       "127.0.0.1", one  },
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         static char text[16384];
@@ -403,9 +402,9 @@ static void test_files_of_tutorials_need_the_section_raft_and_nothing_else(void 
 }
 
 /* Each "#key: value" of the example is a setting that is known and a value that is right. */
-static void test_everything_in_the_example_may_be_set(void **state)
+TEST(test_everything_in_the_example_may_be_set)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     static char sample[SAMPLE_BYTES];
     static char all[SAMPLE_BYTES];
     struct text text;
@@ -486,9 +485,9 @@ static void assert_secret_has_twins(
     }
 }
 
-static void test_each_password_can_come_from_a_file(void **state)
+TEST(test_each_password_can_come_from_a_file)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_file(world, "secret", "a:b\n");
     for (enum conf_table_id id = CONF_TABLE_LOCAL; id < CONF_TABLE_DYNAMIC; id++) {
@@ -507,7 +506,7 @@ static void test_each_password_can_come_from_a_file(void **state)
         node_text(tree_get(world->file.conf.bootstrap.users, "app.password")), "a:b");
 }
 
-static void test_the_file_of_a_password_loses_its_line_breaks_and_a_variable_wins(void **state)
+TEST(test_the_file_of_a_password_loses_its_line_breaks_and_a_variable_wins)
 {
     static const struct {
         const char *content;
@@ -526,7 +525,7 @@ static void test_the_file_of_a_password_loses_its_line_breaks_and_a_variable_win
         {"",                  "raft: {password_file: %s}",               "PATRONI_RAFT_PASSWORD=y",       "y",      0},
         {"x",                 "raft: {password: y}",                     "PATRONI_RAFT_PASSWORD_FILE=%s", "x",      0},
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         write_file(world, "secret", cases[i].content);
@@ -536,9 +535,9 @@ static void test_the_file_of_a_password_loses_its_line_breaks_and_a_variable_win
     }
 }
 
-static void test_what_an_editor_hides_in_the_file_of_a_password_is_named(void **state)
+TEST(test_what_an_editor_hides_in_the_file_of_a_password_is_named)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_file(world, "secret", "x \n");
     assert_int_equal(load_with_secret(world, "raft: {password_file: %s}", ""), STATUS_OK);
@@ -551,9 +550,9 @@ static void test_what_an_editor_hides_in_the_file_of_a_password_is_named(void **
     settings_assert_error(world->settings, "/secret\" is empty");
 }
 
-static void test_a_file_of_a_password_that_all_can_read_is_named(void **state)
+TEST(test_a_file_of_a_password_that_all_can_read_is_named)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE + 16];
 
     write_file(world, "secret", "x");
@@ -563,10 +562,10 @@ static void test_a_file_of_a_password_that_all_can_read_is_named(void **state)
     settings_assert_counts(world->settings, 0, 1);
 }
 
-static void test_a_bad_file_of_a_password_is_named(void **state)
+TEST(test_a_bad_file_of_a_password_is_named)
 {
     static const char api[] = "restapi: {authentication: {username: u, password_file: %s}}";
-    struct world *world = *state;
+    struct world *world = test_state;
 
     assert_int_equal(load_with_secret(world, api, ""), STATUS_INVALID);
     settings_assert_error(
@@ -592,36 +591,4 @@ static void test_a_bad_file_of_a_password_is_named(void **state)
             &world->settings->problems),
         STATUS_INVALID);
     settings_assert_error(world->settings, "/secret\" is empty");
-}
-
-#define test(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        test(test_a_file),
-        test(test_a_directory_in_the_order_of_names),
-        test(test_a_bad_file_does_not_hide_the_next_one),
-        test(test_what_is_not_there_is_said_and_nothing_else),
-        test(test_a_file_that_is_no_map_is_refused),
-        test(test_variables_stand_over_the_file),
-        test(test_a_wrong_variable_is_named),
-        test(test_one_variable_may_hold_everything),
-        test(test_without_a_file_variables_are_enough),
-        test(test_a_path_of_a_shell_is_refused),
-        test(test_a_file_that_is_too_long_is_refused),
-        test(test_a_file_that_fills_the_memory_is_refused),
-        test(test_checking_prints_one_line_per_problem),
-        test(test_the_shipped_samples_lack_only_passwords),
-        test(test_the_example_is_what_the_list_of_keys_says),
-        test(test_files_of_tutorials_need_the_section_raft_and_nothing_else),
-        test(test_everything_in_the_example_may_be_set),
-        test(test_each_password_can_come_from_a_file),
-        test(test_the_file_of_a_password_loses_its_line_breaks_and_a_variable_wins),
-        test(test_a_bad_file_of_a_password_is_named),
-        test(test_what_an_editor_hides_in_the_file_of_a_password_is_named),
-        test(test_a_file_of_a_password_that_all_can_read_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -112,7 +112,7 @@ struct world {
     struct conf_file file;
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
 
@@ -120,18 +120,18 @@ static int set_up(void **state)
     text_copy_cut(world.dir, sizeof world.dir, "/tmp/pgbaton-test-XXXXXX");
     assert_non_null(mkdtemp(world.dir));
     assert_int_equal(chmod(world.dir, 0755), 0);
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     conf_unload(&world->file);
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void write_file(const struct world *world, const char *name, const char *text, mode_t mode)
 {
@@ -263,9 +263,9 @@ static void assert_effect(struct world *world, const char *stored, const char *e
     }
 }
 
-static void test_files(void **state)
+TEST(test_files)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
         assert_grade(world, files[i].yaml, &files[i]);
@@ -275,9 +275,9 @@ static void test_files(void **state)
     }
 }
 
-static void test_the_section_postgresql_wherever_it_stands(void **state)
+TEST(test_the_section_postgresql_wherever_it_stands)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(sections); i++) {
         struct settings *settings = settings_new();
@@ -304,15 +304,15 @@ static void test_the_section_postgresql_wherever_it_stands(void **state)
     }
 }
 
-static void test_a_stored_ttl_of_two_hours_is_one_hour(void **state)
+TEST(test_a_stored_ttl_of_two_hours_is_one_hour)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     assert_int_equal(start(world, "{}", 0), SILENT);
     assert_effect(world, "{\"ttl\": 7200}", "ttl=3600000 ");
 }
 
-static void test_a_key_of_ones_own_is_taken_and_a_misspelt_one_is_not(void **state)
+TEST(test_a_key_of_ones_own_is_taken_and_a_misspelt_one_is_not)
 {
     static const struct {
         const char *yaml;
@@ -340,7 +340,6 @@ static void test_a_key_of_ones_own_is_taken_and_a_misspelt_one_is_not(void **sta
         {"ttl: soon\nfailsave_mode: true",         "did you mean \"failsafe_mode\""          },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
         struct settings *settings = settings_new();
 
@@ -355,9 +354,9 @@ static void test_a_key_of_ones_own_is_taken_and_a_misspelt_one_is_not(void **sta
     }
 }
 
-static void test_a_closed_directory_protects_its_files(void **state)
+TEST(test_a_closed_directory_protects_its_files)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     assert_int_equal(chmod(world->dir, 0700), 0);
     assert_int_equal(start(world, PASSWORD, 0644), MISTAKE);
@@ -365,9 +364,9 @@ static void test_a_closed_directory_protects_its_files(void **state)
 }
 
 /* The packages replace the daemon only if --validate-config passes. */
-static void test_a_member_with_a_guessable_password_can_take_a_new_package(void **state)
+TEST(test_a_member_with_a_guessable_password_can_take_a_new_package)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char yaml[2 * TEST_PATH_SIZE];
 
     (void)snprintf(yaml, sizeof yaml, "raft: {password: secret, data_dir: '%s'}", world->dir);
@@ -432,7 +431,7 @@ static void assert_new_parts_pass(struct world *world, const char *known, char *
 }
 
 /* The last release took each of them for a key of the user's own. */
-static void test_no_value_of_a_newer_key_stops_the_daemon(void **state)
+TEST(test_no_value_of_a_newer_key_stops_the_daemon)
 {
     static const struct {
         enum conf_table_id id;
@@ -456,14 +455,14 @@ static void test_no_value_of_a_newer_key_stops_the_daemon(void **state)
             char path[TREE_PATH_MAX];
 
             text_print(path, sizeof path, "%s%s", tables[i].above, table.keys[k].path);
-            assert_new_parts_pass(*state, known, path);
+            assert_new_parts_pass(test_state, known, path);
         }
     }
     free(known);
 }
 
 /* 0.3.0 took these for keys of the user's own, and its files are still in use. */
-static void test_no_value_of_a_key_since_0_4_stops_the_daemon(void **state)
+TEST(test_no_value_of_a_key_since_0_4_stops_the_daemon)
 {
     /* clang-format off */
     static const char *const paths[] = {
@@ -483,35 +482,16 @@ static void test_no_value_of_a_key_since_0_4_stops_the_daemon(void **state)
     /* clang-format on */
 
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
-        assert_any_value_passes(*state, paths[i]);
+        assert_any_value_passes(test_state, paths[i]);
     }
 }
 
-static void test_a_wrong_value_that_is_meant_for_us_is_refused(void **state)
+TEST(test_a_wrong_value_that_is_meant_for_us_is_refused)
 {
     struct settings *settings = settings_new();
     const struct node *stored = settings_parse(settings, "tuned_for: reports");
 
-    assert_int_equal(start(*state, "tls: {authority_secret: {a: b}}", 0), REFUSED);
+    assert_int_equal(start(test_state, "tls: {authority_secret: {a: b}}", 0), REFUSED);
     assert_true(conf_dynamic_validate(&settings->tree, stored, stored, &settings->problems));
     assert_false(conf_dynamic_validate(&settings->tree, stored, NULL, &settings->problems));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_files),
-        TEST(test_the_section_postgresql_wherever_it_stands),
-        TEST(test_a_stored_ttl_of_two_hours_is_one_hour),
-        TEST(test_a_key_of_ones_own_is_taken_and_a_misspelt_one_is_not),
-        TEST(test_a_closed_directory_protects_its_files),
-        TEST(test_a_member_with_a_guessable_password_can_take_a_new_package),
-        TEST(test_no_value_of_a_newer_key_stops_the_daemon),
-        TEST(test_no_value_of_a_key_since_0_4_stops_the_daemon),
-        TEST(test_a_wrong_value_that_is_meant_for_us_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,45 +22,40 @@ static void put(const char *name, const char *text)
     test_ok(file_replace(path, text, strlen(text), 0600, &err), &err);
 }
 
-static int begin(void **state)
+static void begin(void)
 {
-    (void)state;
     test_dir_make(root);
     put("proc/meminfo", "MemTotal:       16777216 kB\nMemFree:         1000 kB\n");
-    return 0;
 }
 
-static int end(void **state)
+static void end(void)
 {
-    (void)state;
     test_dir_remove(root);
-    return 0;
 }
 
-static void this_machine_has_a_size(void **state)
+AROUND_EACH_TEST(begin, end);
+
+TEST_WITH(this_machine_has_a_size, NULL, NULL)
 {
     struct sysinfo info;
 
-    (void)state;
     assert_int_equal(sysinfo(&info), 0);
     assert_in_range(size_own().memory_bytes, 64 * MB, (uint64_t)info.totalram * info.mem_unit);
     assert_in_range(size_own().processors, 1, (uint64_t)get_nprocs_conf());
 }
 
-static void machines_that_differ_by_a_few_pages_are_equal(void **state)
+TEST(machines_that_differ_by_a_few_pages_are_equal)
 {
-    (void)state;
     put("proc/meminfo", "MemTotal:        8131884 kB\n");
     assert_int_equal(size_look(root).memory_bytes, 7936 * MB);
     put("proc/meminfo", "MemTotal:        8138452 kB\n");
     assert_int_equal(size_look(root).memory_bytes, 7936 * MB);
 }
 
-static void the_lowest_limit_of_a_group_and_those_above_it_counts(void **state)
+TEST(the_lowest_limit_of_a_group_and_those_above_it_counts)
 {
     const uint64_t processors = size_look(root).processors;
 
-    (void)state;
     put("proc/self/cgroup", "0::/system.slice/pgbaton.service\n");
     put("sys/fs/cgroup/system.slice/pgbaton.service/memory.max", "max\n");
     put("sys/fs/cgroup/system.slice/pgbaton.service/cpu.max", "max 100000\n");
@@ -74,19 +69,17 @@ static void the_lowest_limit_of_a_group_and_those_above_it_counts(void **state)
     assert_int_equal(size_look(root).memory_bytes, 2 * GB);
 }
 
-static void a_container_has_its_limits_at_the_top(void **state)
+TEST(a_container_has_its_limits_at_the_top)
 {
-    (void)state;
     put("proc/self/cgroup", "0::/\n");
     put("sys/fs/cgroup/memory.max", "536870912\n");
     assert_int_equal(size_look(root).memory_bytes, 512 * MB);
 }
 
-static void version_1_of_the_groups_counts_too(void **state)
+TEST(version_1_of_the_groups_counts_too)
 {
     const uint64_t processors = size_look(root).processors;
 
-    (void)state;
     put("proc/self/cgroup", "5:cpu,cpuacct:/docker/1f\n4:memory:/docker/1f\n0::/\n");
     put("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
     put("sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us", "-1\n");
@@ -97,18 +90,4 @@ static void version_1_of_the_groups_counts_too(void **state)
     put("sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us", "100000\n");
     assert_int_equal(size_look(root).memory_bytes, GB);
     assert_int_equal(size_look(root).processors, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(this_machine_has_a_size),
-        cmocka_unit_test_setup_teardown(machines_that_differ_by_a_few_pages_are_equal, begin, end),
-        cmocka_unit_test_setup_teardown(
-            the_lowest_limit_of_a_group_and_those_above_it_counts, begin, end),
-        cmocka_unit_test_setup_teardown(a_container_has_its_limits_at_the_top, begin, end),
-        cmocka_unit_test_setup_teardown(version_1_of_the_groups_counts_too, begin, end),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

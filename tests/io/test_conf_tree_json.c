@@ -10,7 +10,7 @@ static enum status parse(
     return tree_json_parse(&settings->tree, json, strlen(json), root, err);
 }
 
-static void test_json_and_yaml_make_the_same_tree(void **state)
+TEST(test_json_and_yaml_make_the_same_tree)
 {
     static const char json[] = "{\"a\": 1, \"b\": {\"c\": [true, null, \"x\", 1.5, {}, []]}, "
                                "\"d\": -7}";
@@ -19,13 +19,12 @@ static void test_json_and_yaml_make_the_same_tree(void **state)
     struct node *root = NULL;
     struct err err;
 
-    (void)state;
     test_ok(parse(settings, json, &root, &err), &err);
     assert_true(tree_equal(root, settings_parse(settings, yaml)));
     assert_int_equal(tree_get(root, "b.c")->first->kind, NODE_BOOL);
 }
 
-static void test_printing_keeps_kinds_order_and_numbers(void **state)
+TEST(test_printing_keeps_kinds_order_and_numbers)
 {
     static const char *const texts[] = {
         "{}",
@@ -36,7 +35,6 @@ static void test_printing_keeps_kinds_order_and_numbers(void **state)
         "{\"n\": 999999999999999999}",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         struct settings *settings = settings_new();
         struct node *root = NULL;
@@ -51,7 +49,7 @@ static void test_printing_keeps_kinds_order_and_numbers(void **state)
     }
 }
 
-static void test_yaml_words_become_json_values(void **state)
+TEST(test_yaml_words_become_json_values)
 {
     const struct node *root =
         settings_parse(settings_new(), "{a: on, b: 'on', c: no, d: 0644, e: 2.0, f: ~}");
@@ -59,7 +57,6 @@ static void test_yaml_words_become_json_values(void **state)
     struct text out;
     struct err err;
 
-    (void)state;
     text_init(&out, printed, sizeof printed);
     test_ok(tree_json_print(root, 0, &out, &err), &err);
     assert_string_equal(
@@ -67,20 +64,19 @@ static void test_yaml_words_become_json_values(void **state)
         "{\"a\": true, \"b\": \"on\", \"c\": false, \"d\": \"0644\", \"e\": 2.0, \"f\": null}");
 }
 
-static void test_an_indented_form_for_people(void **state)
+TEST(test_an_indented_form_for_people)
 {
     const struct node *root = settings_parse(settings_new(), "{a: [1]}");
     char printed[64];
     struct text out;
     struct err err;
 
-    (void)state;
     text_init(&out, printed, sizeof printed);
     test_ok(tree_json_print(root, 2, &out, &err), &err);
     assert_string_equal(printed, "{\n  \"a\": [\n    1\n  ]\n}");
 }
 
-static void test_bad_json_is_refused(void **state)
+TEST(test_bad_json_is_refused)
 {
     static const char *const texts[] = {
         "",
@@ -94,7 +90,6 @@ static void test_bad_json_is_refused(void **state)
         "\"\xff\"",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         struct node *root = NULL;
         struct err err;
@@ -104,13 +99,12 @@ static void test_bad_json_is_refused(void **state)
     }
 }
 
-static void test_nesting_has_a_limit(void **state)
+TEST(test_nesting_has_a_limit)
 {
     struct node *root = NULL;
     struct err err;
     char json[4 * TREE_DEPTH_MAX];
 
-    (void)state;
     for (size_t depth = TREE_DEPTH_MAX; depth <= TREE_DEPTH_MAX + 1; depth++) {
         const bool fits = depth == TREE_DEPTH_MAX;
 
@@ -130,13 +124,12 @@ static void test_nesting_has_a_limit(void **state)
     }
 }
 
-static void test_too_little_memory_is_full_whatever_the_size(void **state)
+TEST(test_too_little_memory_is_full_whatever_the_size)
 {
     static const char json[] = "{\"a\": {\"b\": [1, 2, {\"c\": \"text\"}]}, \"d\": \"more\"}";
     static _Alignas(8) char memory[2048];
     bool fitted = false;
 
-    (void)state;
     for (size_t size = 1; size <= sizeof memory; size++) {
         struct tree tree;
         struct node *root = NULL;
@@ -151,30 +144,13 @@ static void test_too_little_memory_is_full_whatever_the_size(void **state)
     assert_true(fitted);
 }
 
-static void test_a_text_that_does_not_fit_is_full(void **state)
+TEST(test_a_text_that_does_not_fit_is_full)
 {
     const struct node *root = settings_parse(settings_new(), "a: 1\nb: 2\n");
     char printed[8];
     struct text out;
     struct err err;
 
-    (void)state;
     text_init(&out, printed, sizeof printed);
     assert_int_equal(tree_json_print(root, 0, &out, &err), STATUS_FULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_json_and_yaml_make_the_same_tree),
-        cmocka_unit_test(test_printing_keeps_kinds_order_and_numbers),
-        cmocka_unit_test(test_yaml_words_become_json_values),
-        cmocka_unit_test(test_an_indented_form_for_people),
-        cmocka_unit_test(test_bad_json_is_refused),
-        cmocka_unit_test(test_nesting_has_a_limit),
-        cmocka_unit_test(test_too_little_memory_is_full_whatever_the_size),
-        cmocka_unit_test(test_a_text_that_does_not_fit_is_full),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,7 +10,7 @@ static enum status parse(
     return tree_yaml_parse(&settings->tree, yaml, strlen(yaml), "f.yaml", root, err);
 }
 
-static void test_bad_yaml_is_refused_with_file_and_line(void **state)
+TEST(test_bad_yaml_is_refused_with_file_and_line)
 {
     static const struct {
         const char *yaml;
@@ -56,7 +56,6 @@ static void test_bad_yaml_is_refused_with_file_and_line(void **state)
         {"a: 1\nb: 2\nc: \033[0m\n",                        "f.yaml:3: unexpected control character 0x1b"                },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         struct node *root = NULL;
@@ -71,7 +70,7 @@ static void test_bad_yaml_is_refused_with_file_and_line(void **state)
 }
 
 /* libyaml often names a later line, and says what it expected and not what to change. */
-static void test_common_mistakes_are_told_with_their_line_and_what_helps(void **state)
+TEST(test_common_mistakes_are_told_with_their_line_and_what_helps)
 {
     static const struct {
         const char *yaml;
@@ -100,7 +99,6 @@ static void test_common_mistakes_are_told_with_their_line_and_what_helps(void **
         {"a:\n  - b\n  c: 1\n",        "f.yaml:3: not valid YAML: this line is not indented"           },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct node *root = NULL;
         struct err err;
@@ -112,7 +110,7 @@ static void test_common_mistakes_are_told_with_their_line_and_what_helps(void **
     }
 }
 
-static void test_anchors_and_merge_keys_mean_what_they_stand_for(void **state)
+TEST(test_anchors_and_merge_keys_mean_what_they_stand_for)
 {
     static const struct {
         const char *yaml;
@@ -133,7 +131,6 @@ static void test_anchors_and_merge_keys_mean_what_they_stand_for(void **state)
          "{a: {k: 1}, b: {k: 1, l: 2}, c: {k: 1, l: 2}}"                                                  },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         struct node *root = NULL;
@@ -146,7 +143,7 @@ static void test_anchors_and_merge_keys_mean_what_they_stand_for(void **state)
 }
 
 /* Nine lines that stand for ten to the ninth texts. */
-static void test_a_small_file_does_not_grow_without_limit(void **state)
+TEST(test_a_small_file_does_not_grow_without_limit)
 {
     static const char yaml[] = "a: &a [x, x, x, x, x, x, x, x, x, x]\n"
                                "b: &b [*a, *a, *a, *a, *a, *a, *a, *a, *a, *a]\n"
@@ -157,12 +154,11 @@ static void test_a_small_file_does_not_grow_without_limit(void **state)
     struct node *root = NULL;
     struct err err;
 
-    (void)state;
     assert_int_equal(parse(settings_new(), yaml, &root, &err), STATUS_FULL);
     assert_null(root);
 }
 
-static void test_an_alias_does_not_get_around_the_limit_of_nesting(void **state)
+TEST(test_an_alias_does_not_get_around_the_limit_of_nesting)
 {
     struct settings *settings = settings_new();
     char yaml[TREE_DEPTH_MAX * 16] = "a0: &a0 []\n";
@@ -172,7 +168,6 @@ static void test_an_alias_does_not_get_around_the_limit_of_nesting(void **state)
     struct err err;
     int depth = 1;
 
-    (void)state;
     text_init(&text, yaml, sizeof yaml);
     text_add(&text, "a0: &a0 []\n");
     for (; status == STATUS_OK && depth <= TREE_DEPTH_MAX; depth++) {
@@ -184,11 +179,10 @@ static void test_an_alias_does_not_get_around_the_limit_of_nesting(void **state)
     assert_int_equal(depth, TREE_DEPTH_MAX); /* The map around them is one level, too. */
 }
 
-static void test_nothing_is_an_empty_map(void **state)
+TEST(test_nothing_is_an_empty_map)
 {
     static const char *const texts[] = {"", "\n\n", "# only a remark\n", "---\n", "~\n", "{}"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         const struct node *root = settings_parse(settings_new(), texts[i]);
 
@@ -197,22 +191,20 @@ static void test_nothing_is_an_empty_map(void **state)
     }
 }
 
-static void test_nodes_know_their_lines(void **state)
+TEST(test_nodes_know_their_lines)
 {
     const struct node *root = settings_parse(settings_new(), "a: 1\nb:\n  c:\n    - x\n    - y\n");
 
-    (void)state;
     assert_int_equal(tree_get(root, "a")->line, 1);
     assert_int_equal(tree_get(root, "b.c")->last->line, 5);
     assert_string_equal(tree_get(root, "b.c")->last->file, "s.yaml");
 }
 
-static void test_quotes_make_text(void **state)
+TEST(test_quotes_make_text)
 {
     const struct node *root = settings_parse(
         settings_new(), "a: 1\nb: '1'\nc: \"on\"\nd: on\ne: !!str 5\nf: |\n  x\n  y\n");
 
-    (void)state;
     assert_int_equal(tree_get(root, "a")->kind, NODE_INT);
     assert_int_equal(tree_get(root, "b")->kind, NODE_STRING);
     assert_int_equal(tree_get(root, "c")->kind, NODE_STRING);
@@ -228,14 +220,13 @@ static void nest(char *yaml, int depth)
     yaml[2 * depth] = '\0';
 }
 
-static void test_nesting_has_a_limit(void **state)
+TEST(test_nesting_has_a_limit)
 {
     struct settings *settings = settings_new();
     struct node *root = NULL;
     struct err err;
     char yaml[4 * TREE_DEPTH_MAX];
 
-    (void)state;
     nest(yaml, TREE_DEPTH_MAX);
     test_ok(parse(settings, yaml, &root, &err), &err);
     nest(yaml, TREE_DEPTH_MAX + 1);
@@ -243,13 +234,12 @@ static void test_nesting_has_a_limit(void **state)
     assert_non_null(strstr(err.text, "nested too deep"));
 }
 
-static void test_too_little_memory_is_full_whatever_the_size(void **state)
+TEST(test_too_little_memory_is_full_whatever_the_size)
 {
     static const char yaml[] = "a: {b: [1, 2, {c: text}]}\nd: more text\n";
     static _Alignas(8) char memory[2048];
     bool fitted = false;
 
-    (void)state;
     for (size_t size = 1; size <= sizeof memory; size++) {
         struct tree tree;
         struct node *root = NULL;
@@ -265,12 +255,11 @@ static void test_too_little_memory_is_full_whatever_the_size(void **state)
     assert_true(fitted);
 }
 
-static void test_every_prefix_of_a_text_is_parsed_or_refused(void **state)
+TEST(test_every_prefix_of_a_text_is_parsed_or_refused)
 {
     static const char yaml[] = "scope: demo\nlist: [a, 'b', \"c\\n\"]\nmap:\n  ? k\n  : v\n"
                                "block: >\n  folded\n# end\n";
 
-    (void)state;
     for (size_t length = 0; length < sizeof yaml; length++) {
         struct settings *settings = settings_new();
         struct node *root = NULL;
@@ -281,7 +270,7 @@ static void test_every_prefix_of_a_text_is_parsed_or_refused(void **state)
     }
 }
 
-static void test_what_is_printed_reads_back_the_same(void **state)
+TEST(test_what_is_printed_reads_back_the_same)
 {
     static const char *const texts[] = {
         "{}",
@@ -293,7 +282,6 @@ static void test_what_is_printed_reads_back_the_same(void **state)
         "typography: ['“a”', '‘b’', ' ']\n'“c”': d\n",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         struct settings *settings = settings_new();
         const struct node *root = settings_parse(settings, texts[i]);
@@ -317,7 +305,7 @@ static void test_what_is_printed_reads_back_the_same(void **state)
     }
 }
 
-static void test_the_printed_form_is_the_one_people_write(void **state)
+TEST(test_the_printed_form_is_the_one_people_write)
 {
     const struct node *root = settings_parse(
         settings_new(), "{ttl: 2, postgresql: {parameters: {wal_level: 'logical'}, "
@@ -326,7 +314,6 @@ static void test_the_printed_form_is_the_one_people_write(void **state)
     struct text out;
     struct err err;
 
-    (void)state;
     text_init(&out, printed, sizeof printed);
     test_ok(tree_yaml_print(root, &out, &err), &err);
     assert_string_equal(
@@ -334,19 +321,18 @@ static void test_the_printed_form_is_the_one_people_write(void **state)
                  "  - host all all 0.0.0.0/0 md5\ntext: '5'\n");
 }
 
-static void test_a_text_that_does_not_fit_is_full(void **state)
+TEST(test_a_text_that_does_not_fit_is_full)
 {
     const struct node *root = settings_parse(settings_new(), "a: 1\nb: 2\n");
     char printed[8];
     struct text out;
     struct err err;
 
-    (void)state;
     text_init(&out, printed, sizeof printed);
     assert_int_equal(tree_yaml_print(root, &out, &err), STATUS_FULL);
 }
 
-static void test_a_text_is_quoted_if_any_reader_would_take_it_for_something_else(void **state)
+TEST(test_a_text_is_quoted_if_any_reader_would_take_it_for_something_else)
 {
     static const char *const quoted[] = {
         "0123",
@@ -376,7 +362,6 @@ static void test_a_text_is_quoted_if_any_reader_would_take_it_for_something_else
     static const char *const plain[] = {"128MB", "10.0.0.1", "10.0.0.1:5432",    "e3", "1e", "0x",
                                         ".",     "5min",     "2030-01-01-backup"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(quoted) + ARRAY_SIZE(plain); i++) {
         const bool is_quoted = i < ARRAY_SIZE(quoted);
         const char *word = is_quoted ? quoted[i] : plain[i - ARRAY_SIZE(quoted)];
@@ -402,7 +387,7 @@ static void test_a_text_is_quoted_if_any_reader_would_take_it_for_something_else
 #define PAIR "\\ud83d\\udc68"
 #define MAN  "\xf0\x9f\x91\xa8"
 
-static void test_a_pair_of_json_is_one_letter_in_double_quotes_only(void **state)
+TEST(test_a_pair_of_json_is_one_letter_in_double_quotes_only)
 {
     static const struct {
         const char *yaml;
@@ -418,7 +403,6 @@ static void test_a_pair_of_json_is_one_letter_in_double_quotes_only(void **state
         {"a: \"\\udc68\\ud83d\"",                      NULL,        "f.yaml:1: not valid YAML: this escape"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct node *root = NULL;
         struct err err;
@@ -432,28 +416,4 @@ static void test_a_pair_of_json_is_one_letter_in_double_quotes_only(void **state
             assert_non_null(strstr(err.text, cases[i].error));
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_bad_yaml_is_refused_with_file_and_line),
-        cmocka_unit_test(test_common_mistakes_are_told_with_their_line_and_what_helps),
-        cmocka_unit_test(test_anchors_and_merge_keys_mean_what_they_stand_for),
-        cmocka_unit_test(test_a_small_file_does_not_grow_without_limit),
-        cmocka_unit_test(test_an_alias_does_not_get_around_the_limit_of_nesting),
-        cmocka_unit_test(test_nothing_is_an_empty_map),
-        cmocka_unit_test(test_nodes_know_their_lines),
-        cmocka_unit_test(test_quotes_make_text),
-        cmocka_unit_test(test_nesting_has_a_limit),
-        cmocka_unit_test(test_too_little_memory_is_full_whatever_the_size),
-        cmocka_unit_test(test_every_prefix_of_a_text_is_parsed_or_refused),
-        cmocka_unit_test(test_what_is_printed_reads_back_the_same),
-        cmocka_unit_test(test_the_printed_form_is_the_one_people_write),
-        cmocka_unit_test(test_a_text_that_does_not_fit_is_full),
-        cmocka_unit_test(test_a_text_is_quoted_if_any_reader_would_take_it_for_something_else),
-        cmocka_unit_test(test_a_pair_of_json_is_one_letter_in_double_quotes_only),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

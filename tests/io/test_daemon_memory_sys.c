@@ -17,7 +17,7 @@ struct world {
     char *data; /* A private, writable mapping of a file full of 'f'. */
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
     char content[MAPPED_BYTES];
@@ -33,18 +33,18 @@ static int set_up(void **state)
     world.data = mmap(NULL, MAPPED_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
     assert_ptr_not_equal(world.data, MAP_FAILED);
     (void)close(fd);
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     assert_int_equal(munmap(world->data, MAPPED_BYTES), 0);
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void forbid_writes(struct world *world)
 {
@@ -79,9 +79,9 @@ static void assert_all(const struct world *world, char want)
     }
 }
 
-static void test_pages_of_a_file_are_dropped_and_come_back(void **state)
+TEST(test_pages_of_a_file_are_dropped_and_come_back)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     forbid_writes(world);
     assert_all(world, 'f');
@@ -91,9 +91,9 @@ static void test_pages_of_a_file_are_dropped_and_come_back(void **state)
     assert_all(world, 'f');
 }
 
-static void test_a_page_that_was_changed_stays(void **state)
+TEST(test_a_page_that_was_changed_stays)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     world->data[MAPPED_BYTES / 2] = 'x';
     forbid_writes(world);
@@ -102,24 +102,11 @@ static void test_a_page_that_was_changed_stays(void **state)
     assert_int_equal(world->data[0], 'f');
 }
 
-static void test_what_may_be_written_is_left_alone(void **state)
+TEST(test_what_may_be_written_is_left_alone)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     assert_all(world, 'f');
     memory_trim();
     assert_int_equal(resident_bytes(world), MAPPED_BYTES);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_pages_of_a_file_are_dropped_and_come_back),
-        TEST(test_a_page_that_was_changed_stays),
-        TEST(test_what_may_be_written_is_left_alone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

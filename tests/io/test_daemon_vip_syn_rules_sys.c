@@ -6,24 +6,14 @@
 #include "tests/lib/test.h"
 
 /* A request that outgrew its buffer would end the daemon. Without a socket it is only built. */
-static void test_the_rules_for_the_most_and_longest_addresses_fit_one_request(void **state)
+TEST(test_the_rules_for_the_most_and_longest_addresses_fit_one_request)
 {
     struct ip addresses[SYN_QUEUE_ADDRESSES_MAX];
 
-    (void)state;
     for (uint32_t i = 0; i < SYN_QUEUE_ADDRESSES_MAX; i++) {
         assert_true(ip_parse("fd00::50", &addresses[i]));
     }
     assert_int_equal(syn_rules_create(-1, UINT16_MAX, addresses, SYN_QUEUE_ADDRESSES_MAX), EBADF);
     assert_int_equal(
         syn_rules_bypass_nat(-1, UINT16_MAX, addresses, SYN_QUEUE_ADDRESSES_MAX), EBADF);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_rules_for_the_most_and_longest_addresses_fit_one_request),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

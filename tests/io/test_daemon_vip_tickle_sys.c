@@ -14,7 +14,7 @@ static uint16_t port_of(int fd)
     return ip_port_of(&address);
 }
 
-static void test_a_session_that_this_kernel_has_gets_no_segment(void **state)
+TEST(test_a_session_that_this_kernel_has_gets_no_segment)
 {
     const int door = socket(AF_INET, SOCK_STREAM, 0);
     const int client = socket(AF_INET, SOCK_STREAM, 0);
@@ -26,7 +26,6 @@ static void test_a_session_that_this_kernel_has_gets_no_segment(void **state)
     uint32_t sent;
     struct err err;
 
-    (void)state;
     assert_int_equal(bind(door, (struct sockaddr *)&address, size), 0);
     assert_int_equal(listen(door, 1), 0);
     size = ip_socket_address("127.0.0.1", port_of(door), &address);
@@ -46,26 +45,15 @@ static void test_a_session_that_this_kernel_has_gets_no_segment(void **state)
     (void)close(door);
 }
 
-static void test_no_segment_comes_from_an_address_that_is_not_held(void **state)
+TEST(test_no_segment_comes_from_an_address_that_is_not_held)
 {
     const struct tickle_doors doors = {.count = 0};
     struct tickle_session session = {.server_port = 1, .client_port = 1};
     uint32_t sent;
     struct err err;
 
-    (void)state;
     assert_true(ip_parse("127.0.0.1", &session.server));
     session.client = session.server;
     test_ok(tickle_send(&doors, &session, 1, &sent, &err), &err);
     assert_int_equal(sent, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_session_that_this_kernel_has_gets_no_segment),
-        cmocka_unit_test(test_no_segment_comes_from_an_address_that_is_not_held),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -77,14 +77,13 @@ static void take_row(const char *line, char title[NAME_SIZE])
     }
 }
 
-static int read_page(void **state)
+static void read_page(void)
 {
     static char page[1 << 16];
     char title[NAME_SIZE] = "";
     char *save = NULL;
     struct err err;
 
-    (void)state;
     test_ok(file_read(PAGE, page, sizeof page, NULL, &err), &err);
     for (char *line = strtok_r(page, "\n", &save); line != NULL;
          line = strtok_r(NULL, "\n", &save)) {
@@ -92,8 +91,9 @@ static int read_page(void **state)
             take_row(line + 2, title);
         }
     }
-    return 0;
 }
+
+AROUND_ALL_TESTS(read_page, NULL);
 
 /* --- Settings. --- */
 
@@ -360,12 +360,11 @@ static bool is_there(const struct name *name)
     return strchr(text, '/') != NULL ? is_call(text) : is_setting(text);
 }
 
-static void test_what_the_page_calls_there_is_there(void **state)
+TEST(test_what_the_page_calls_there_is_there)
 {
     size_t checked = 0;
     size_t wrong = 0;
 
-    (void)state;
     assert_non_null(getenv("PGBATON_BUILD"));
     for (size_t i = 0; i < name_count; i++) {
         if (names[i].yes && !is_there(&names[i])) {
@@ -388,9 +387,8 @@ static bool is_told(const char *path)
     return strcmp(path, "strict_reads") == 0; /* Patroni does not have it. */
 }
 
-static void test_the_page_tells_every_setting_without_effect(void **state)
+TEST(test_the_page_tells_every_setting_without_effect)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(all_keys); i++) {
         const struct conf_table table = conf_table(all_keys[i].id);
 
@@ -406,13 +404,12 @@ static void test_the_page_tells_every_setting_without_effect(void **state)
 }
 
 /* An alarm that asks for a metric with another name would never come. */
-static void test_the_alerts_ask_for_metrics_that_exist(void **state)
+TEST(test_the_alerts_ask_for_metrics_that_exist)
 {
     static char rules[1 << 14];
     size_t count = 0;
     struct err err;
 
-    (void)state;
     test_ok(file_read("conf/alerts.yaml", rules, sizeof rules, NULL, &err), &err);
     for (const char *at = rules; *at != '\0';) {
         char word[NAME_SIZE];
@@ -428,15 +425,4 @@ static void test_the_alerts_ask_for_metrics_that_exist(void **state)
         at += length == 0 ? 1 : length;
     }
     assert_true(count > 10);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_the_page_calls_there_is_there),
-        cmocka_unit_test(test_the_page_tells_every_setting_without_effect),
-        cmocka_unit_test(test_the_alerts_ask_for_metrics_that_exist),
-    };
-
-    return cmocka_run_group_tests(tests, read_page, NULL);
 }

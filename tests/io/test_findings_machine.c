@@ -55,12 +55,11 @@ static void assert_days(uint64_t ends_ms, uint64_t days)
     assert_in_range(ends_ms, wanted_ms - DAY_MS, wanted_ms + DAY_MS);
 }
 
-static void test_a_file_ends_with_its_first_certificate_or_its_last_authority(void **state)
+TEST(test_a_file_ends_with_its_first_certificate_or_its_last_authority)
 {
     char dir[TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
 
-    (void)state;
     test_dir_make(dir);
     test_path(path, dir, "chain.pem");
     assert_int_equal(certificate_ends(path, false), 0);
@@ -70,69 +69,6 @@ static void test_a_file_ends_with_its_first_certificate_or_its_last_authority(vo
     assert_days(certificate_ends(path, true), 400);
     assert_int_equal(certificate_ends("/proc/version", false), 0);
     test_dir_remove(dir);
-}
-
-static void test_a_machine_tells_each_disk_once(void **state)
-{
-    struct machine_places places = {
-        .watchdog = "/nowhere/watchdog",
-        .dir_count = 3,
-        .dirs =
-            {{"raft.data_dir", "/proc/1/not there yet", false},
-                   {"postgresql.data_dir", "/", false},
-                   {"pg_wal", "/not/there/yet", false}},
-        .file_count = 1,
-        .files = {{"raft.certfile", "/nowhere", false}              },
-    };
-    struct machine machine;
-
-    (void)state;
-    machine_look(&places, &machine);
-    assert_true(machine.is_known);
-    assert_int_equal(machine.disk_count, 2);
-    assert_string_equal(machine.disks[1].setting, "postgresql.data_dir");
-    assert_in_range(machine.disks[1].free_bytes, 1, machine.disks[1].size_bytes);
-    assert_int_equal(machine.certificate_count, 1);
-    assert_int_equal(machine.certificates[0].ends_wall_ms, 0);
-    assert_int_equal(machine.watchdog, MACHINE_WATCHDOG_MISSING);
-    places.watchdog[0] = '\0';
-    machine_look(&places, &machine);
-    assert_int_equal(machine.watchdog, MACHINE_WATCHDOG_OFF);
-}
-
-static void test_a_disk_that_the_kernel_has_made_read_only_is_told(void **state)
-{
-    struct machine_places places = {.dir_count = 1, .dirs = {{"raft.data_dir", "/tmp", false}}};
-    struct machine machine;
-
-    (void)state;
-    machine_look(&places, &machine);
-    assert_string_equal(machine.disks[0].error, "");
-    is_read_only = true;
-    machine_look(&places, &machine);
-    assert_string_equal(machine.disks[0].error, "Read-only file system");
-    text_copy_cut(places.dirs[0].path, sizeof places.dirs[0].path, "/not/there/yet");
-    machine_look(&places, &machine);
-    assert_string_equal(machine.disks[0].error, ""); /* It will not be made in "/". */
-    is_read_only = false;
-}
-
-static void test_a_renewed_certificate_counts_when_its_user_has_read_it(void **state)
-{
-    const struct machine before = {
-        .certificate_count = 2,
-        .certificates = {{"raft.certfile", 1}, {MACHINE_SERVER_CERTIFICATE, 1}}
-    };
-
-    (void)state;
-    for (uint32_t reader = 0; reader < 2; reader++) {
-        struct machine now = before;
-
-        now.certificates[0].ends_wall_ms = now.certificates[1].ends_wall_ms = 9;
-        machine_keep_in_use(&now, &before, reader == 0, reader == 1);
-        assert_int_equal(now.certificates[reader].ends_wall_ms, 9);
-        assert_int_equal(now.certificates[1 - reader].ends_wall_ms, 1);
-    }
 }
 
 static bool is_told_beside(const char *name)
@@ -153,23 +89,69 @@ static bool is_told_beside(const char *name)
     return findings_find(&found, FINDING_RESTORE_KEEPS_DATA, &(struct finding){0});
 }
 
-static void test_what_setup_has_moved_aside_is_not_taken_for_data_of_a_restore(void **state)
+TEST(test_what_setup_has_moved_aside_is_not_taken_for_data_of_a_restore)
 {
-    (void)state;
     assert_true(is_told_beside("ha.undone-3"));
     assert_true(is_told_beside("ha.before-restore-12"));
     assert_false(is_told_beside("ha.undone-20270104-153632"));
 }
 
-int main(void)
+TEST(test_a_machine_tells_each_disk_once)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_file_ends_with_its_first_certificate_or_its_last_authority),
-        cmocka_unit_test(test_what_setup_has_moved_aside_is_not_taken_for_data_of_a_restore),
-        cmocka_unit_test(test_a_machine_tells_each_disk_once),
-        cmocka_unit_test(test_a_disk_that_the_kernel_has_made_read_only_is_told),
-        cmocka_unit_test(test_a_renewed_certificate_counts_when_its_user_has_read_it),
+    struct machine_places places = {
+        .watchdog = "/nowhere/watchdog",
+        .dir_count = 3,
+        .dirs =
+            {{"raft.data_dir", "/proc/1/not there yet", false},
+                   {"postgresql.data_dir", "/", false},
+                   {"pg_wal", "/not/there/yet", false}},
+        .file_count = 1,
+        .files = {{"raft.certfile", "/nowhere", false}              },
+    };
+    struct machine machine;
+
+    machine_look(&places, &machine);
+    assert_true(machine.is_known);
+    assert_int_equal(machine.disk_count, 2);
+    assert_string_equal(machine.disks[1].setting, "postgresql.data_dir");
+    assert_in_range(machine.disks[1].free_bytes, 1, machine.disks[1].size_bytes);
+    assert_int_equal(machine.certificate_count, 1);
+    assert_int_equal(machine.certificates[0].ends_wall_ms, 0);
+    assert_int_equal(machine.watchdog, MACHINE_WATCHDOG_MISSING);
+    places.watchdog[0] = '\0';
+    machine_look(&places, &machine);
+    assert_int_equal(machine.watchdog, MACHINE_WATCHDOG_OFF);
+}
+
+TEST(test_a_disk_that_the_kernel_has_made_read_only_is_told)
+{
+    struct machine_places places = {.dir_count = 1, .dirs = {{"raft.data_dir", "/tmp", false}}};
+    struct machine machine;
+
+    machine_look(&places, &machine);
+    assert_string_equal(machine.disks[0].error, "");
+    is_read_only = true;
+    machine_look(&places, &machine);
+    assert_string_equal(machine.disks[0].error, "Read-only file system");
+    text_copy_cut(places.dirs[0].path, sizeof places.dirs[0].path, "/not/there/yet");
+    machine_look(&places, &machine);
+    assert_string_equal(machine.disks[0].error, ""); /* It will not be made in "/". */
+    is_read_only = false;
+}
+
+TEST(test_a_renewed_certificate_counts_when_its_user_has_read_it)
+{
+    const struct machine before = {
+        .certificate_count = 2,
+        .certificates = {{"raft.certfile", 1}, {MACHINE_SERVER_CERTIFICATE, 1}}
     };
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    for (uint32_t reader = 0; reader < 2; reader++) {
+        struct machine now = before;
+
+        now.certificates[0].ends_wall_ms = now.certificates[1].ends_wall_ms = 9;
+        machine_keep_in_use(&now, &before, reader == 0, reader == 1);
+        assert_int_equal(now.certificates[reader].ends_wall_ms, 9);
+        assert_int_equal(now.certificates[1 - reader].ends_wall_ms, 1);
+    }
 }

@@ -591,7 +591,7 @@ static void find_guard(struct world *world)
         "/pgbaton-guard");
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
 
@@ -606,14 +606,13 @@ static int set_up(void **state)
     assert_int_equal(uv_timer_init(&world.loop, &world.ticker), 0);
     assert_int_equal(uv_timer_start(&world.ticker, on_tick, 1, 1), 0);
     open_client(&world);
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
 /* Also after a failed test nothing is left running. */
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     pid_t pids[PIDS_MAX];
     const uint32_t count = read_pids(world, pids);
 
@@ -641,8 +640,9 @@ static int tear_down(void **state)
     }
     assert_int_equal(uv_loop_close(&world->loop), 0);
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* --- The tests. --- */
 
@@ -651,9 +651,9 @@ static bool was_down(struct world *world)
     return world->down_count > 0;
 }
 
-static void test_without_a_guard_the_client_says_so_and_finds_a_later_one(void **state)
+TEST(test_without_a_guard_the_client_says_so_and_finds_a_later_one)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     wait_for(world, was_down);
     assert_int_equal(world->down_status, STATUS_NOT_FOUND);
@@ -665,9 +665,9 @@ static void test_without_a_guard_the_client_says_so_and_finds_a_later_one(void *
     assert_true((world->status.rings & GUARD_RING_TIMER) != 0);
 }
 
-static void test_a_server_begins_as_if_started_by_hand(void **state)
+TEST(test_a_server_begins_as_if_started_by_hand)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     char want[PATH_MAX + 512];
     char got[PATH_MAX + 512];
@@ -697,9 +697,9 @@ static void test_a_server_begins_as_if_started_by_hand(void **state)
     assert_true(world->status.start_id != 0);
 }
 
-static void test_the_guard_keeps_its_capabilities_to_itself(void **state)
+TEST(test_the_guard_keeps_its_capabilities_to_itself)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     char ambient[128];
     char got[PATH_MAX + 512];
@@ -728,9 +728,9 @@ static void write_oom_score(const char *score)
     assert_int_equal(fclose(file), 0);
 }
 
-static void test_a_server_gets_back_what_the_service_was_started_with(void **state)
+TEST(test_a_server_gets_back_what_the_service_was_started_with)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct rlimit files;
     char path[TEST_PATH_SIZE];
     char got[16];
@@ -756,9 +756,9 @@ static void test_a_server_gets_back_what_the_service_was_started_with(void **sta
     assert_string_equal(got, "123\n");
 }
 
-static void test_a_server_runs_as_the_user_that_is_named(void **state)
+TEST(test_a_server_runs_as_the_user_that_is_named)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     char got[PATH_MAX + 512];
     struct stat info;
@@ -813,14 +813,14 @@ static void fence_a_stubborn_tree(struct world *world, bool no_cgroup)
     wait_for_pids(world, 1);
 }
 
-static void test_a_tree_that_ignores_everything_is_gone_by_the_end(void **state)
+TEST(test_a_tree_that_ignores_everything_is_gone_by_the_end)
 {
-    fence_a_stubborn_tree(*state, true);
+    fence_a_stubborn_tree(test_state, true);
 }
 
-static void test_the_same_with_a_cgroup_where_there_is_one(void **state)
+TEST(test_the_same_with_a_cgroup_where_there_is_one)
 {
-    fence_a_stubborn_tree(*state, false);
+    fence_a_stubborn_tree(test_state, false);
 }
 
 static bool is_idle_or_down(struct world *world)
@@ -832,9 +832,9 @@ static bool is_idle_or_down(struct world *world)
  * To kill these takes longer than the least margin. A guard that has not sent each of them its
  * SIGKILL by the end is ended there by its own timer, and nobody tells that all is gone.
  */
-static void test_a_crowd_that_ignores_everything_has_its_end_in_time(void **state)
+TEST(test_a_crowd_that_ignores_everything_has_its_end_in_time)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     /* The host may take the processor away for that long, but not each time. */
     for (int tries = 0; tries < 3; tries++) {
@@ -849,8 +849,8 @@ static void test_a_crowd_that_ignores_everything_has_its_end_in_time(void **stat
             assert_int_equal(WTERMSIG(world->status.exit_status), SIGKILL);
             return;
         }
-        (void)tear_down(state);
-        (void)set_up(state);
+        tear_down();
+        set_up();
     }
     fail_msg("its own timer has ended the guard three times");
 }
@@ -860,9 +860,9 @@ static bool is_fenced(struct world *world)
     return world->status.fenced_epoch == 5;
 }
 
-static void test_a_server_that_obeys_is_gone_before_the_killing(void **state)
+TEST(test_a_server_that_obeys_is_gone_before_the_killing)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     spawn(world, false);
     accepted(world, start_writable(world, 4, ""));
@@ -874,9 +874,9 @@ static void test_a_server_that_obeys_is_gone_before_the_killing(void **state)
     assert_int_equal(WEXITSTATUS(world->status.exit_status), 100 + SIGQUIT);
 }
 
-static void test_renewals_keep_it_alive_until_they_stop(void **state)
+TEST(test_renewals_keep_it_alive_until_they_stop)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct guard_deadline first;
     uint64_t start_id;
 
@@ -897,9 +897,9 @@ static void test_renewals_keep_it_alive_until_they_stop(void **state)
     assert_true(all_pids_gone(world));
 }
 
-static void test_a_stopped_guard_is_killed_and_takes_all_processes_along(void **state)
+TEST(test_a_stopped_guard_is_killed_and_takes_all_processes_along)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct guard_deadline deadline;
 
     spawn(world, false);
@@ -912,9 +912,9 @@ static void test_a_stopped_guard_is_killed_and_takes_all_processes_along(void **
 }
 
 /* `docker pause` and `systemctl freeze`, as far as a test may do it without a cgroup. */
-static void test_a_frozen_tree_is_gone_as_soon_as_it_is_thawed(void **state)
+TEST(test_a_frozen_tree_is_gone_as_soon_as_it_is_thawed)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     pid_t pids[PIDS_MAX];
     uint32_t count;
 
@@ -966,9 +966,9 @@ static void start_and_freeze(struct world *world, const char *flags, uint64_t ho
     wait_for(world, is_frozen);
 }
 
-static void test_a_frozen_server_takes_no_signal_until_it_is_thawed(void **state)
+TEST(test_a_frozen_server_takes_no_signal_until_it_is_thawed)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct guard_thaw thaw = {.epoch = 5};
 
     start_and_freeze(world, "c", 60000);
@@ -1000,9 +1000,9 @@ static bool has_logged_a_hold(struct world *world)
 }
 
 /* The daemon sends one with each round, until it has heard of the first. */
-static void test_a_second_thaw_is_no_warning(void **state)
+TEST(test_a_second_thaw_is_no_warning)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct guard_thaw thaw = {.epoch = 5};
     char path[TEST_PATH_SIZE];
 
@@ -1044,9 +1044,9 @@ static void find_cgroup(struct world *world, char dir[PATH_MAX])
     fail_msg("the guard has no cgroup");
 }
 
-static void test_a_cgroup_that_systemd_has_removed_is_made_again(void **state)
+TEST(test_a_cgroup_that_systemd_has_removed_is_made_again)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char dir[PATH_MAX];
 
     spawn_with_freezer(world);
@@ -1057,9 +1057,9 @@ static void test_a_cgroup_that_systemd_has_removed_is_made_again(void **state)
     assert_true(all_pids_gone(world));
 }
 
-static void test_the_end_of_the_hold_kills_and_the_next_server_runs(void **state)
+TEST(test_the_end_of_the_hold_kills_and_the_next_server_runs)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     start_and_freeze(world, "c", 1500);
     wait_for(world, is_idle);
@@ -1071,9 +1071,9 @@ static void test_the_end_of_the_hold_kills_and_the_next_server_runs(void **state
     wait_for_pids(world, 4);
 }
 
-static void test_a_new_guard_kills_what_an_earlier_one_left_frozen(void **state)
+TEST(test_a_new_guard_kills_what_an_earlier_one_left_frozen)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     start_and_freeze(world, "c", 60000);
     assert_int_equal(kill(world->client.process.pid, SIGKILL), 0);
@@ -1085,9 +1085,9 @@ static void test_a_new_guard_kills_what_an_earlier_one_left_frozen(void **state)
     wait_for(world, all_pids_gone);
 }
 
-static void test_a_guard_that_is_killed_takes_all_processes_along(void **state)
+TEST(test_a_guard_that_is_killed_takes_all_processes_along)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     spawn(world, false);
     accepted(world, start_standby(world, "ico"));
@@ -1102,9 +1102,9 @@ static void test_a_guard_that_is_killed_takes_all_processes_along(void **state)
     assert_int_equal(world->status.highest_epoch, 0);
 }
 
-static void test_there_is_one_postmaster_and_one_start_per_epoch(void **state)
+TEST(test_there_is_one_postmaster_and_one_start_per_epoch)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     spawn(world, false);
     accepted(world, start_writable(world, 5, "c"));
@@ -1126,9 +1126,9 @@ static void test_there_is_one_postmaster_and_one_start_per_epoch(void **state)
     assert_int_equal(world->status.armed_epoch, 6);
 }
 
-static void test_a_killed_postmaster_leaves_no_backend(void **state)
+TEST(test_a_killed_postmaster_leaves_no_backend)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     spawn(world, true);
     accepted(world, start_writable(world, 5, "co"));
@@ -1141,9 +1141,9 @@ static void test_a_killed_postmaster_leaves_no_backend(void **state)
     assert_int_equal(world->status.fenced_epoch, 0);
 }
 
-static void test_an_orderly_end_leaves_no_backend_either(void **state)
+TEST(test_an_orderly_end_leaves_no_backend_either)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     spawn(world, true);
     accepted(world, start_standby(world, "co"));
@@ -1154,7 +1154,7 @@ static void test_an_orderly_end_leaves_no_backend_either(void **state)
     assert_int_equal(WEXITSTATUS(world->status.exit_status), 100 + SIGINT);
 }
 
-static void test_each_way_to_stop_sends_its_signal(void **state)
+TEST(test_each_way_to_stop_sends_its_signal)
 {
     static const struct {
         enum guard_stop_mode mode;
@@ -1164,7 +1164,7 @@ static void test_each_way_to_stop_sends_its_signal(void **state)
         {GUARD_STOP_FAST,      SIGINT },
         {GUARD_STOP_IMMEDIATE, SIGQUIT},
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     spawn(world, false);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -1178,9 +1178,9 @@ static void test_each_way_to_stop_sends_its_signal(void **state)
     }
 }
 
-static void test_a_program_that_cannot_be_started_is_reported(void **state)
+TEST(test_a_program_that_cannot_be_started_is_reported)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     spawn(world, false);
     make_start(world, 5, "");
@@ -1206,9 +1206,9 @@ static void test_a_program_that_cannot_be_started_is_reported(void **state)
     assert_non_null(strstr(world->reason, "could not open the log file"));
 }
 
-static void test_a_daemon_that_comes_back_finds_the_same_start(void **state)
+TEST(test_a_daemon_that_comes_back_finds_the_same_start)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     uint64_t start_id;
     uint32_t server_pid;
     uint32_t guard_pid;
@@ -1238,9 +1238,9 @@ static void test_a_daemon_that_comes_back_finds_the_same_start(void **state)
     accepted(world, guard_client_shutdown(&world->client));
 }
 
-static void test_without_a_daemon_the_deadline_does_its_work(void **state)
+TEST(test_without_a_daemon_the_deadline_does_its_work)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct guard_deadline deadline;
 
     spawn(world, false);
@@ -1261,9 +1261,9 @@ static bool second_has_exited(struct world *world)
     return waitpid(world->second_pid, &world->second_status, WNOHANG) == world->second_pid;
 }
 
-static void test_a_socket_that_somebody_has_removed_is_made_again(void **state)
+TEST(test_a_socket_that_somebody_has_removed_is_made_again)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     spawn(world, false);
     assert_int_equal(unlink(world->socket_path), 0);
@@ -1273,9 +1273,9 @@ static void test_a_socket_that_somebody_has_removed_is_made_again(void **state)
     accepted(world, guard_client_shutdown(&world->client));
 }
 
-static void test_a_second_guard_is_refused(void **state)
+TEST(test_a_second_guard_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char option[TEST_PATH_SIZE + 16];
 
     spawn(world, false);
@@ -1298,9 +1298,9 @@ static void test_a_second_guard_is_refused(void **state)
     accepted(world, guard_client_shutdown(&world->client));
 }
 
-static void test_sigterm_stops_the_server_then_the_guard(void **state)
+TEST(test_sigterm_stops_the_server_then_the_guard)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     spawn(world, false);
     accepted(world, start_writable(world, 5, "c"));
@@ -1314,9 +1314,9 @@ static void test_sigterm_stops_the_server_then_the_guard(void **state)
 }
 
 /* The address of a socket has room for 107 bytes; people have deeper directories. */
-static void test_the_path_of_the_socket_may_be_long(void **state)
+TEST(test_the_path_of_the_socket_may_be_long)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char name[120];
     char dir[TEST_PATH_SIZE];
 
@@ -1336,9 +1336,9 @@ static void test_the_path_of_the_socket_may_be_long(void **state)
     assert_int_equal(world->status.phase, GUARD_PHASE_STANDBY);
 }
 
-static void test_nonsense_costs_only_the_one_who_talks_it(void **state)
+TEST(test_nonsense_costs_only_the_one_who_talks_it)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     char nonsense[64];
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -1389,9 +1389,9 @@ static struct guard_watchdog make_watchdog(struct world *world, enum guard_watch
     return watchdog;
 }
 
-static void test_the_watchdog_is_fed_by_the_lease_and_closed_at_the_end(void **state)
+TEST(test_the_watchdog_is_fed_by_the_lease_and_closed_at_the_end)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct guard_watchdog watchdog = make_watchdog(world, GUARD_WATCHDOG_REQUIRED);
     int fd;
 
@@ -1433,9 +1433,9 @@ static bool is_guard_dead(struct world *world)
 }
 
 /* The kernel would feed the watchdog once more if its device was closed now. */
-static void test_the_watchdog_of_a_killed_guard_stays_open_until_the_reaper_is_done(void **state)
+TEST(test_the_watchdog_of_a_killed_guard_stays_open_until_the_reaper_is_done)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct guard_watchdog watchdog = make_watchdog(world, GUARD_WATCHDOG_REQUIRED);
     char byte;
     int fd;
@@ -1457,9 +1457,9 @@ static void test_the_watchdog_of_a_killed_guard_stays_open_until_the_reaper_is_d
     (void)close(fd);
 }
 
-static void test_a_required_watchdog_that_is_not_there_forbids_to_write(void **state)
+TEST(test_a_required_watchdog_that_is_not_there_forbids_to_write)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct guard_watchdog watchdog = make_watchdog(world, GUARD_WATCHDOG_REQUIRED);
 
     spawn(world, false);
@@ -1508,9 +1508,9 @@ static struct guard_adopt make_adopt(struct world *world, pid_t pid)
     return adopt;
 }
 
-static void test_an_adopted_server_is_fenced_with_all_its_backends(void **state)
+TEST(test_an_adopted_server_is_fenced_with_all_its_backends)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const pid_t pid = start_stranger(world, "cio");
     const struct guard_adopt adopt = make_adopt(world, pid);
     struct guard_deadline deadline;
@@ -1536,9 +1536,9 @@ static void test_an_adopted_server_is_fenced_with_all_its_backends(void **state)
     assert_int_equal(waitpid(pid, NULL, 0), pid);
 }
 
-static void test_an_adopted_server_that_is_killed_leaves_no_backend(void **state)
+TEST(test_an_adopted_server_that_is_killed_leaves_no_backend)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const pid_t pid = start_stranger(world, "co");
     const struct guard_adopt adopt = make_adopt(world, pid);
 
@@ -1575,9 +1575,9 @@ static pid_t start_elsewhere(struct world *world)
     return pid;
 }
 
-static void test_a_server_of_another_directory_with_the_same_path_is_left_alone(void **state)
+TEST(test_a_server_of_another_directory_with_the_same_path_is_left_alone)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const pid_t pid = start_stranger(world, "co");
     const struct guard_adopt adopt = make_adopt(world, pid);
     pid_t other;
@@ -1598,9 +1598,9 @@ static void test_a_server_of_another_directory_with_the_same_path_is_left_alone(
     assert_int_equal(waitpid(pid, NULL, 0), pid);
 }
 
-static void test_only_a_server_of_that_directory_is_adopted(void **state)
+TEST(test_only_a_server_of_that_directory_is_adopted)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const pid_t pid = start_stranger(world, "");
     struct guard_adopt adopt = make_adopt(world, pid);
 
@@ -1618,9 +1618,9 @@ static void test_only_a_server_of_that_directory_is_adopted(void **state)
     assert_int_equal(world->status.phase, GUARD_PHASE_IDLE);
 }
 
-static void test_a_path_that_no_file_can_have_is_refused(void **state)
+TEST(test_a_path_that_no_file_can_have_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct guard_client other;
     char path[GUARD_PATH_MAX + 1];
 
@@ -1631,54 +1631,11 @@ static void test_a_path_that_no_file_can_have_is_refused(void **state)
         guard_client_open(&other, &world->loop, path, &events, world, &world->err), STATUS_INVALID);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(test_without_a_guard_the_client_says_so_and_finds_a_later_one),
-        TEST(test_a_server_begins_as_if_started_by_hand),
-        TEST(test_the_guard_keeps_its_capabilities_to_itself),
-        TEST(test_a_server_gets_back_what_the_service_was_started_with),
-        TEST(test_a_server_runs_as_the_user_that_is_named),
-        TEST(test_a_tree_that_ignores_everything_is_gone_by_the_end),
-        TEST(test_the_same_with_a_cgroup_where_there_is_one),
-        TEST(test_a_crowd_that_ignores_everything_has_its_end_in_time),
-        TEST(test_a_server_that_obeys_is_gone_before_the_killing),
-        TEST(test_renewals_keep_it_alive_until_they_stop),
-        TEST(test_a_stopped_guard_is_killed_and_takes_all_processes_along),
-        TEST(test_a_frozen_tree_is_gone_as_soon_as_it_is_thawed),
-        TEST(test_a_frozen_server_takes_no_signal_until_it_is_thawed),
-        TEST(test_a_second_thaw_is_no_warning),
-        TEST(test_a_cgroup_that_systemd_has_removed_is_made_again),
-        TEST(test_the_end_of_the_hold_kills_and_the_next_server_runs),
-        TEST(test_a_new_guard_kills_what_an_earlier_one_left_frozen),
-        TEST(test_a_guard_that_is_killed_takes_all_processes_along),
-        TEST(test_there_is_one_postmaster_and_one_start_per_epoch),
-        TEST(test_a_killed_postmaster_leaves_no_backend),
-        TEST(test_an_orderly_end_leaves_no_backend_either),
-        TEST(test_each_way_to_stop_sends_its_signal),
-        TEST(test_a_program_that_cannot_be_started_is_reported),
-        TEST(test_a_daemon_that_comes_back_finds_the_same_start),
-        TEST(test_without_a_daemon_the_deadline_does_its_work),
-        TEST(test_a_second_guard_is_refused),
-        TEST(test_a_socket_that_somebody_has_removed_is_made_again),
-        TEST(test_sigterm_stops_the_server_then_the_guard),
-        TEST(test_the_path_of_the_socket_may_be_long),
-        TEST(test_nonsense_costs_only_the_one_who_talks_it),
-        TEST(test_the_watchdog_is_fed_by_the_lease_and_closed_at_the_end),
-        TEST(test_the_watchdog_of_a_killed_guard_stays_open_until_the_reaper_is_done),
-        TEST(test_a_required_watchdog_that_is_not_there_forbids_to_write),
-        TEST(test_an_adopted_server_is_fenced_with_all_its_backends),
-        TEST(test_an_adopted_server_that_is_killed_leaves_no_backend),
-        TEST(test_a_server_of_another_directory_with_the_same_path_is_left_alone),
-        TEST(test_only_a_server_of_that_directory_is_adopted),
-        TEST(test_a_path_that_no_file_can_have_is_refused),
-    };
-
     if (argc == 4 && text_equal(argv[1], "--server")) {
         serve(argv[2], argv[3]);
     }
     (void)signal(SIGPIPE, SIG_IGN);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

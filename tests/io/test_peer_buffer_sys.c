@@ -7,14 +7,13 @@
 #include "tests/lib/test.h"
 
 /* The model: a stream of numbered bytes, of which some were put in and some taken out. */
-static void test_bytes_come_out_in_the_order_they_went_in(void **state)
+TEST(test_bytes_come_out_in_the_order_they_went_in)
 {
     struct buffer buffer = {0};
     uint64_t put = 0;
     uint64_t taken = 0;
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (int round = 0; round < 5000; round++) {
         const size_t size = prng_between(&prng, 0, round % 100 == 0 ? 20000 : 300);
@@ -42,12 +41,11 @@ static void test_bytes_come_out_in_the_order_they_went_in(void **state)
     buffer_free(&buffer);
 }
 
-static void test_an_empty_buffer_keeps_little(void **state)
+TEST(test_an_empty_buffer_keeps_little)
 {
     struct buffer buffer = {0};
     uint8_t bytes[100000] = {0};
 
-    (void)state;
     assert_null(buffer_bytes(&buffer));
     buffer_add(&buffer, bytes, 0);
     assert_null(buffer.data);
@@ -60,14 +58,4 @@ static void test_an_empty_buffer_keeps_little(void **state)
     assert_null(buffer.data);
     assert_int_equal(buffer.capacity, 0);
     buffer_free(&buffer);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_bytes_come_out_in_the_order_they_went_in),
-        cmocka_unit_test(test_an_empty_buffer_keeps_little),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

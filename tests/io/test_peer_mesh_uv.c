@@ -175,7 +175,7 @@ static void reserve_address(struct node *node)
     (void)snprintf(node->address, sizeof node->address, "127.0.0.1:%u", ntohs(address.sin_port));
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
 
@@ -193,8 +193,7 @@ static int set_up(void **state)
         reserve_address(node);
         node->id = raft_id(node->address);
     }
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
 static void close_node(struct node *node)
@@ -205,9 +204,9 @@ static void close_node(struct node *node)
     }
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (int i = 0; i < NODES_MAX; i++) {
         close_node(&world->nodes[i]);
@@ -217,8 +216,9 @@ static int tear_down(void **state)
     (void)uv_run(&world->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&world->loop), 0); /* Nothing was left open. */
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static const struct mesh_settings insecure = {.insecure = true, .scope = "demo"};
 static const struct mesh_settings secret = {.password = "secret", .scope = "demo"};
@@ -287,16 +287,16 @@ static uint64_t refused(const struct node *node)
 
 /* ------------------------------------------------------------------------ two meshes */
 
-static void test_two_nodes_talk_in_plain_text(void **state)
+TEST(test_two_nodes_talk_in_plain_text)
 {
-    open_pair(*state, &insecure);
-    assert_pair_talks(*state);
+    open_pair(test_state, &insecure);
+    assert_pair_talks(test_state);
 }
 
-static void test_two_nodes_talk_with_a_password(void **state)
+TEST(test_two_nodes_talk_with_a_password)
 {
-    open_pair(*state, &secret);
-    assert_pair_talks(*state);
+    open_pair(test_state, &secret);
+    assert_pair_talks(test_state);
 }
 
 /* Opens two meshes that will not agree, and waits until both have noticed. */
@@ -319,21 +319,21 @@ static void assert_pair_refused(
     assert_int_equal(count_in_log("refused a peer connection from 127.0.0.1"), 1); /* Not thrice. */
 }
 
-static void test_a_wrong_password_is_refused_and_named(void **state)
+TEST(test_a_wrong_password_is_refused_and_named)
 {
     const struct mesh_settings wrong = {.password = "guess", .scope = "demo"};
 
     assert_pair_refused(
-        *state, &wrong, &secret,
+        test_state, &wrong, &secret,
         "refused a peer connection from 127.0.0.1: wrong password, or its scope is not \"demo\"");
     assert_null(strstr(log_text, "guess"));
     assert_null(strstr(log_text, "secret"));
 }
 
 /* A copy of the settings of `b`, on another machine. */
-static void test_a_node_with_the_address_of_another_is_refused(void **state)
+TEST(test_a_node_with_the_address_of_another_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     struct node *copy = &world->nodes[2];
@@ -353,11 +353,11 @@ static void test_a_node_with_the_address_of_another_is_refused(void **state)
     assert_pair_talks(world);
 }
 
-static void test_a_node_is_reached_where_it_is_now(void **state)
+TEST(test_a_node_is_reached_where_it_is_now)
 {
     static const char known[] = "192.0.2.1:2222"; /* For documentation: nobody has it. */
     struct mesh_settings settings = {.insecure = true, .scope = "demo", .moves = {.count = 1}};
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
 
@@ -375,14 +375,14 @@ static void test_a_node_is_reached_where_it_is_now(void **state)
 }
 
 /* In each step the node that has the newer settings must understand the other one. */
-static void test_a_password_is_changed_node_by_node(void **state)
+TEST(test_a_password_is_changed_node_by_node)
 {
     static const struct mesh_settings steps[] = {
         {.password = "before", .scope = "demo"         },
         {.password = "after",  .old_password = "before", .scope = "demo"},
         {.password = "after",                    .scope = "demo"                         },
     };
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
 
@@ -399,36 +399,36 @@ static void test_a_password_is_changed_node_by_node(void **state)
     assert_int_equal(count_in_log("no connection to peer"), 0);
 }
 
-static void test_another_scope_is_refused_and_named(void **state)
+TEST(test_another_scope_is_refused_and_named)
 {
     const struct mesh_settings other = {.password = "secret", .scope = "another"};
 
     assert_pair_refused(
-        *state, &other, &secret, "its scope is \"another\", but this node's is \"demo\"");
+        test_state, &other, &secret, "its scope is \"another\", but this node's is \"demo\"");
 }
 
-static void test_a_scope_that_is_no_text_does_not_break_the_log(void **state)
+TEST(test_a_scope_that_is_no_text_does_not_break_the_log)
 {
     const struct mesh_settings other = {.password = "secret", .scope = "a\n\"b\x1b"};
 
     assert_pair_refused(
-        *state, &other, &secret, "its scope is \"a??b?\", but this node's is \"demo\"");
+        test_state, &other, &secret, "its scope is \"a??b?\", but this node's is \"demo\"");
 }
 
-static void test_plain_text_is_refused_by_tls(void **state)
+TEST(test_plain_text_is_refused_by_tls)
 {
     assert_pair_refused(
-        *state, &insecure, &secret, "refused a peer connection from 127.0.0.1: not TLS");
+        test_state, &insecure, &secret, "refused a peer connection from 127.0.0.1: not TLS");
 }
 
-static void test_tls_is_refused_by_plain_text(void **state)
+TEST(test_tls_is_refused_by_plain_text)
 {
-    assert_pair_refused(*state, &secret, &insecure, "it uses TLS");
+    assert_pair_refused(test_state, &secret, &insecure, "it uses TLS");
 }
 
-static void test_a_thousand_frames_arrive_in_order(void **state)
+TEST(test_a_thousand_frames_arrive_in_order)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     uint8_t bytes[3000] = {0};
@@ -443,9 +443,9 @@ static void test_a_thousand_frames_arrive_in_order(void **state)
     assert_true(b->in_order);
 }
 
-static void test_the_largest_frame_passes_and_a_larger_one_is_not_taken(void **state)
+TEST(test_the_largest_frame_passes_and_a_larger_one_is_not_taken)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     uint8_t *bytes = calloc(1, FRAME_PAYLOAD_MAX + 1);
@@ -460,9 +460,9 @@ static void test_the_largest_frame_passes_and_a_larger_one_is_not_taken(void **s
 }
 
 /* The loop does not turn, so nothing is taken away: the newest are dropped and counted. */
-static void test_a_full_queue_drops_the_newest(void **state)
+TEST(test_a_full_queue_drops_the_newest)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     uint8_t *bytes = calloc(1, FRAME_PAYLOAD_MAX);
@@ -484,9 +484,9 @@ static void test_a_full_queue_drops_the_newest(void **state)
     free(bytes);
 }
 
-static void test_a_node_that_comes_back_is_found_again(void **state)
+TEST(test_a_node_that_comes_back_is_found_again)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
 
@@ -520,9 +520,9 @@ static uint64_t time_to_call_back(struct world *world, struct node *a, struct no
     return clock_boot_ms() - lost_ms;
 }
 
-static void test_a_peer_that_comes_back_is_called_back_at_once(void **state)
+TEST(test_a_peer_that_comes_back_is_called_back_at_once)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     uint32_t tries = 0;
 
     open_pair(world, &insecure);
@@ -533,9 +533,9 @@ static void test_a_peer_that_comes_back_is_called_back_at_once(void **state)
     }
 }
 
-static void test_what_is_urgent_goes_over_the_peers_own_connection_while_ours_is_down(void **state)
+TEST(test_what_is_urgent_goes_over_the_peers_own_connection_while_ours_is_down)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     struct mesh_settings elsewhere = secret;
@@ -551,9 +551,9 @@ static void test_what_is_urgent_goes_over_the_peers_own_connection_while_ours_is
     assert_pair_talks(world);
 }
 
-static void test_a_peer_that_is_not_listed_any_more_is_left(void **state)
+TEST(test_a_peer_that_is_not_listed_any_more_is_left)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     struct mesh_stats stats;
@@ -570,9 +570,9 @@ static void test_a_peer_that_is_not_listed_any_more_is_left(void **state)
     RUN_UNTIL(world, a->ups == 2);
 }
 
-static void test_a_name_is_looked_up(void **state)
+TEST(test_a_name_is_looked_up)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
 
@@ -583,9 +583,9 @@ static void test_a_name_is_looked_up(void **state)
     assert_true(a->id != b->id);
 }
 
-static void test_a_peer_under_another_name_is_not_the_peer(void **state)
+TEST(test_a_peer_under_another_name_is_not_the_peer)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     char other[64];
@@ -599,9 +599,9 @@ static void test_a_peer_under_another_name_is_not_the_peer(void **state)
     assert_int_equal(a->ups, 0);
 }
 
-static void test_frames_of_another_cluster_are_delivered_and_counted(void **state)
+TEST(test_frames_of_another_cluster_are_delivered_and_counted)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     struct mesh_stats stats;
@@ -660,9 +660,9 @@ static struct mesh_settings with_certificate(
         .certfile = paths->cert, .keyfile = paths->key, .cafile = paths->ca, .scope = "demo"};
 }
 
-static void test_two_nodes_talk_with_certificates(void **state)
+TEST(test_two_nodes_talk_with_certificates)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct certificate_paths paths;
     struct mesh_settings good;
 
@@ -672,9 +672,9 @@ static void test_two_nodes_talk_with_certificates(void **state)
     assert_pair_talks(world);
 }
 
-static void test_a_certificate_of_another_authority_is_refused(void **state)
+TEST(test_a_certificate_of_another_authority_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct certificate_paths good_paths;
     struct certificate_paths foreign_paths;
     struct mesh_settings good;
@@ -688,9 +688,9 @@ static void test_a_certificate_of_another_authority_is_refused(void **state)
         world, &foreign, &good, "refused a peer connection from 127.0.0.1: its certificate is not");
 }
 
-static void test_a_node_does_not_call_one_of_another_authority(void **state)
+TEST(test_a_node_does_not_call_one_of_another_authority)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct certificate_paths good_paths;
     struct certificate_paths foreign_paths;
     struct mesh_settings good;
@@ -702,9 +702,9 @@ static void test_a_node_does_not_call_one_of_another_authority(void **state)
     assert_pair_refused(world, &good, &foreign, "its certificate is not valid");
 }
 
-static void test_a_certificate_for_another_host_is_refused(void **state)
+TEST(test_a_certificate_for_another_host_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct certificate_paths good_paths;
     struct certificate_paths other_paths;
     struct mesh_settings good;
@@ -717,9 +717,9 @@ static void test_a_certificate_for_another_host_is_refused(void **state)
 }
 
 /* The first one is of another authority, as good as one that has expired. */
-static void test_a_renewed_certificate_is_used_for_new_connections(void **state)
+TEST(test_a_renewed_certificate_is_used_for_new_connections)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct certificate_paths old_paths;
     struct certificate_paths good_paths;
     struct mesh_settings old;
@@ -740,9 +740,9 @@ static void test_a_renewed_certificate_is_used_for_new_connections(void **state)
     assert_pair_talks(world);
 }
 
-static void test_a_password_is_no_certificate(void **state)
+TEST(test_a_password_is_no_certificate)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct certificate_paths paths;
     struct mesh_settings good;
 
@@ -808,9 +808,9 @@ static void assert_hung_up_on(struct node *node, const char *bytes, size_t size,
     assert_int_equal(close(fd), 0);
 }
 
-static void test_garbage_is_hung_up_on(void **state)
+TEST(test_garbage_is_hung_up_on)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *plain = &world->nodes[0];
     struct node *safe = &world->nodes[1];
 
@@ -823,9 +823,9 @@ static void test_garbage_is_hung_up_on(void **state)
     assert_hung_up_on(safe, "\x17\x03\x03\x00\x05hello", 10, "TLS failed");
 }
 
-static void test_a_frame_that_lies_about_its_sender_is_hung_up_on(void **state)
+TEST(test_a_frame_that_lies_about_its_sender_is_hung_up_on)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     char bytes[FRAME_HEADER_BYTES + 64];
     struct frame frame = {
@@ -866,9 +866,9 @@ static int greet_from(struct node *node, in_addr_t host)
     return fd;
 }
 
-static void test_a_copy_of_a_machine_is_named(void **state)
+TEST(test_a_copy_of_a_machine_is_named)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     int fds[4];
 
@@ -884,9 +884,9 @@ static void test_a_copy_of_a_machine_is_named(void **state)
     }
 }
 
-static void test_a_silent_client_is_hung_up_on(void **state)
+TEST(test_a_silent_client_is_hung_up_on)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     int fd;
 
@@ -927,9 +927,9 @@ static void end_flood(const int fds[FLOOD])
 }
 
 /* The lease is renewed on the same loop. */
-static void test_many_new_clients_do_not_keep_the_loop_busy(void **state)
+TEST(test_many_new_clients_do_not_keep_the_loop_busy)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     int fds[FLOOD];
 
@@ -945,9 +945,9 @@ static void test_many_new_clients_do_not_keep_the_loop_busy(void **state)
 }
 
 /* They have waited for it, and now all of them say something that has to be looked at. */
-static void test_many_clients_that_speak_at_once_do_not_keep_the_loop_busy(void **state)
+TEST(test_many_clients_that_speak_at_once_do_not_keep_the_loop_busy)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     int fds[MESH_STRANGERS_MAX];
 
@@ -969,10 +969,10 @@ static void test_many_clients_that_speak_at_once_do_not_keep_the_loop_busy(void 
 }
 
 /* The key is looked at before it is used, and before the certificate is judged. */
-static void test_a_key_that_takes_long_to_use_is_refused(void **state)
+TEST(test_a_key_that_takes_long_to_use_is_refused)
 {
     gnutls_certificate_credentials_t credentials = slow_key_new(2048, 2047);
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     struct certificate_paths paths;
     gnutls_session_t session;
@@ -996,9 +996,9 @@ static void test_a_key_that_takes_long_to_use_is_refused(void **state)
     assert_int_equal(close(fd), 0);
 }
 
-static void test_silent_clients_are_few_and_do_not_keep_known_peers_out(void **state)
+TEST(test_silent_clients_are_few_and_do_not_keep_known_peers_out)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     int fds[FLOOD];
 
@@ -1008,9 +1008,9 @@ static void test_silent_clients_are_few_and_do_not_keep_known_peers_out(void **s
     end_flood(fds);
 }
 
-static void test_silent_clients_do_not_keep_a_peer_out_that_comes_back(void **state)
+TEST(test_silent_clients_do_not_keep_a_peer_out_that_comes_back)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     struct node *peer = &world->nodes[1];
     uint64_t began_ms;
@@ -1030,9 +1030,9 @@ static void test_silent_clients_do_not_keep_a_peer_out_that_comes_back(void **st
     end_flood(fds);
 }
 
-static void test_of_many_silent_clients_those_of_one_host_go_first(void **state)
+TEST(test_of_many_silent_clients_those_of_one_host_go_first)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     uint64_t began_ms;
     int fds[FLOOD];
@@ -1056,9 +1056,9 @@ static void test_of_many_silent_clients_those_of_one_host_go_first(void **state)
     end_flood(fds);
 }
 
-static void test_strangers_do_not_hide_what_is_wrong_with_a_peer(void **state)
+TEST(test_strangers_do_not_hide_what_is_wrong_with_a_peer)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
 
     open_node(node, &secret);
@@ -1073,9 +1073,9 @@ static void test_strangers_do_not_hide_what_is_wrong_with_a_peer(void **state)
     RUN_UNTIL(world, count_in_log("no connection to peer") == 1);
 }
 
-static void test_a_client_that_sends_a_byte_at_a_time_is_understood(void **state)
+TEST(test_a_client_that_sends_a_byte_at_a_time_is_understood)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *node = &world->nodes[0];
     uint8_t bytes[2 * (FRAME_HEADER_BYTES + 3)];
     struct frame frame = {
@@ -1129,9 +1129,9 @@ static int listen_plainly(const struct node *node)
     return fd;
 }
 
-static void test_a_peer_that_takes_no_data_is_given_up_and_called_again(void **state)
+TEST(test_a_peer_that_takes_no_data_is_given_up_and_called_again)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     const int listener = listen_plainly(b);
@@ -1155,9 +1155,9 @@ static void test_a_peer_that_takes_no_data_is_given_up_and_called_again(void **s
     free(bytes);
 }
 
-static void test_a_peer_that_does_not_greet_is_given_up(void **state)
+TEST(test_a_peer_that_does_not_greet_is_given_up)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     const int listener = listen_plainly(b);
@@ -1169,9 +1169,9 @@ static void test_a_peer_that_does_not_greet_is_given_up(void **state)
     assert_int_equal(close(listener), 0);
 }
 
-static void test_a_mesh_can_be_closed_at_any_time(void **state)
+TEST(test_a_mesh_can_be_closed_at_any_time)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
 
@@ -1191,9 +1191,9 @@ static void test_a_mesh_can_be_closed_at_any_time(void **state)
     }
 }
 
-static void test_a_mesh_can_be_closed_by_what_it_receives(void **state)
+TEST(test_a_mesh_can_be_closed_by_what_it_receives)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
 
@@ -1207,7 +1207,7 @@ static void test_a_mesh_can_be_closed_by_what_it_receives(void **state)
 
 /* ---------------------------------------------------------------------------- settings */
 
-static void test_settings_that_make_no_sense_are_refused(void **state)
+TEST(test_settings_that_make_no_sense_are_refused)
 {
     static const struct {
         struct mesh_settings settings;
@@ -1225,7 +1225,7 @@ static void test_settings_that_make_no_sense_are_refused(void **state)
         {{.self_addr = "127.0.0.1:http", .insecure = true},                  STATUS_INVALID},
         {{.self_addr = "a:1", .bind_addr = "192.0.2.1:1", .insecure = true}, STATUS_IO     },
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct mesh *mesh;
@@ -1241,9 +1241,9 @@ static void test_settings_that_make_no_sense_are_refused(void **state)
     assert_false(world->nodes[0].closed); /* The handles go without an event. */
 }
 
-static void test_an_address_that_is_none_is_skipped(void **state)
+TEST(test_an_address_that_is_none_is_skipped)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct node *a = &world->nodes[0];
     struct node *b = &world->nodes[1];
     const char *const addresses[] = {"nonsense", ":5", "x:", "x:y", b->address};
@@ -1253,57 +1253,4 @@ static void test_an_address_that_is_none_is_skipped(void **state)
     mesh_set_peers(a->mesh, addresses, ARRAY_SIZE(addresses));
     RUN_UNTIL(world, a->ups == 1);
     assert_int_equal(count_in_log("it is not host:port"), 4);
-}
-
-int main(void)
-{
-#define MESH_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
-    static const struct CMUnitTest tests[] = {
-        MESH_TEST(test_two_nodes_talk_in_plain_text),
-        MESH_TEST(test_two_nodes_talk_with_a_password),
-        MESH_TEST(test_a_wrong_password_is_refused_and_named),
-        MESH_TEST(test_a_node_with_the_address_of_another_is_refused),
-        MESH_TEST(test_a_node_is_reached_where_it_is_now),
-        MESH_TEST(test_a_password_is_changed_node_by_node),
-        MESH_TEST(test_another_scope_is_refused_and_named),
-        MESH_TEST(test_a_scope_that_is_no_text_does_not_break_the_log),
-        MESH_TEST(test_plain_text_is_refused_by_tls),
-        MESH_TEST(test_tls_is_refused_by_plain_text),
-        MESH_TEST(test_a_thousand_frames_arrive_in_order),
-        MESH_TEST(test_the_largest_frame_passes_and_a_larger_one_is_not_taken),
-        MESH_TEST(test_a_full_queue_drops_the_newest),
-        MESH_TEST(test_a_node_that_comes_back_is_found_again),
-        MESH_TEST(test_a_peer_that_comes_back_is_called_back_at_once),
-        MESH_TEST(test_what_is_urgent_goes_over_the_peers_own_connection_while_ours_is_down),
-        MESH_TEST(test_a_peer_that_is_not_listed_any_more_is_left),
-        MESH_TEST(test_a_name_is_looked_up),
-        MESH_TEST(test_a_peer_under_another_name_is_not_the_peer),
-        MESH_TEST(test_frames_of_another_cluster_are_delivered_and_counted),
-        MESH_TEST(test_two_nodes_talk_with_certificates),
-        MESH_TEST(test_a_certificate_of_another_authority_is_refused),
-        MESH_TEST(test_a_node_does_not_call_one_of_another_authority),
-        MESH_TEST(test_a_certificate_for_another_host_is_refused),
-        MESH_TEST(test_a_renewed_certificate_is_used_for_new_connections),
-        MESH_TEST(test_a_password_is_no_certificate),
-        MESH_TEST(test_garbage_is_hung_up_on),
-        MESH_TEST(test_a_frame_that_lies_about_its_sender_is_hung_up_on),
-        MESH_TEST(test_a_copy_of_a_machine_is_named),
-        MESH_TEST(test_a_silent_client_is_hung_up_on),
-        MESH_TEST(test_many_new_clients_do_not_keep_the_loop_busy),
-        MESH_TEST(test_many_clients_that_speak_at_once_do_not_keep_the_loop_busy),
-        MESH_TEST(test_a_key_that_takes_long_to_use_is_refused),
-        MESH_TEST(test_silent_clients_are_few_and_do_not_keep_known_peers_out),
-        MESH_TEST(test_silent_clients_do_not_keep_a_peer_out_that_comes_back),
-        MESH_TEST(test_of_many_silent_clients_those_of_one_host_go_first),
-        MESH_TEST(test_strangers_do_not_hide_what_is_wrong_with_a_peer),
-        MESH_TEST(test_a_client_that_sends_a_byte_at_a_time_is_understood),
-        MESH_TEST(test_a_peer_that_takes_no_data_is_given_up_and_called_again),
-        MESH_TEST(test_a_peer_that_does_not_greet_is_given_up),
-        MESH_TEST(test_a_mesh_can_be_closed_at_any_time),
-        MESH_TEST(test_a_mesh_can_be_closed_by_what_it_receives),
-        MESH_TEST(test_settings_that_make_no_sense_are_refused),
-        MESH_TEST(test_an_address_that_is_none_is_skipped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,14 +9,13 @@
 #include "base/text.h"
 #include "tests/lib/test.h"
 
-static void test_the_server_gets_an_absolute_path_or_none(void **state)
+TEST(test_the_server_gets_an_absolute_path_or_none)
 {
     static const struct files files = {.change_user = false};
     char dir[] = "/tmp/pgbaton-copy-log-XXXXXX";
     struct files_copy_log copy;
     struct err err;
 
-    (void)state;
     assert_non_null(mkdtemp(dir));
     assert_int_equal(chdir(dir), 0);
     files_name_copy_log(&files, ".", "/bin/true", &copy);
@@ -36,7 +35,7 @@ static void test_the_server_gets_an_absolute_path_or_none(void **state)
 
 /* A writer that has to wait in the middle of a line lets other writers in. Here nobody reads the
  * log during the burst, and each write of the copier is a packet. */
-static void test_a_burst_of_long_lines_goes_in_and_comes_out_whole(void **state)
+TEST(test_a_burst_of_long_lines_goes_in_and_comes_out_whole)
 {
     enum {
         LINES = 40,
@@ -54,7 +53,6 @@ static void test_a_burst_of_long_lines_goes_in_and_comes_out_whole(void **state)
     int journal[2];
     int inlet;
 
-    (void)state;
     assert_non_null(mkdtemp(dir));
     assert_non_null(getenv("PGBATON_BUILD"));
     test_path(program, getenv("PGBATON_BUILD"), "pgbaton-guard");
@@ -80,14 +78,4 @@ static void test_a_burst_of_long_lines_goes_in_and_comes_out_whole(void **state)
     assert_int_equal(read(journal[0], got, sizeof got), 0);
     assert_int_equal(close(journal[0]), 0);
     test_dir_remove(dir);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_server_gets_an_absolute_path_or_none),
-        cmocka_unit_test(test_a_burst_of_long_lines_goes_in_and_comes_out_whole),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

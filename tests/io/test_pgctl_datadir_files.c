@@ -81,7 +81,7 @@ static void give(const struct world *world, const char *path)
     assert_int_equal(lchown(path, world->files.user.uid, world->files.user.gid), 0);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
     const struct passwd *user = geteuid() == 0 ? getpwnam("postgres") : getpwuid(geteuid());
@@ -102,18 +102,18 @@ static int set_up(void **state)
     (void)snprintf(files->high_water_path, sizeof files->high_water_path, "%s/replay", world.dir);
     (void)snprintf(files->passfile_path, sizeof files->passfile_path, "%s/data.pgpass", world.dir);
     test_ok(files_make_dir(files, &world.err), &world.err);
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    const struct world *world = *state;
+    const struct world *world = test_state;
 
     (void)chmod(world->files.data_dir, 0700);
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* --- Files of the data directory, by name. --- */
 
@@ -202,9 +202,9 @@ static void write_conf(struct world *world, char *text)
 
 /* --- Configuration files. --- */
 
-static void test_the_users_own_file_is_kept_once_as_the_base(void **state)
+TEST(test_the_users_own_file_is_kept_once_as_the_base)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     put(world, "postgresql.conf", "work_mem = 5MB\n");
     write_conf(world, (char[]){GENERATED});
@@ -218,9 +218,9 @@ static void test_the_users_own_file_is_kept_once_as_the_base(void **state)
     assert_text(world, "postgresql.base.conf.before", "work_mem = 5MB\n");
 }
 
-static void test_lines_that_somebody_appends_move_to_the_base(void **state)
+TEST(test_lines_that_somebody_appends_move_to_the_base)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     put(world, "postgresql.base.conf", "work_mem = 5MB"); /* Without the end of a line. */
     put(world, "postgresql.conf", GENERATED "port = '1'\n" SETTINGS_END "work_mem = 7MB\n");
@@ -231,9 +231,9 @@ static void test_lines_that_somebody_appends_move_to_the_base(void **state)
     assert_text(world, "postgresql.base.conf", "work_mem = 5MB\nwork_mem = 7MB\n");
 }
 
-static void test_a_file_that_patroni_generated_is_not_the_users(void **state)
+TEST(test_a_file_that_patroni_generated_is_not_the_users)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     put(world, "postgresql.base.conf", "work_mem = 5MB\n");
     put(world, "postgresql.conf",
@@ -244,17 +244,17 @@ static void test_a_file_that_patroni_generated_is_not_the_users(void **state)
     assert_text(world, "postgresql.conf", GENERATED);
 }
 
-static void test_what_is_included_is_there(void **state)
+TEST(test_what_is_included_is_there)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_conf(world, (char[]){GENERATED});
     assert_text(world, "postgresql.base.conf", "");
 }
 
-static void test_a_custom_file_takes_the_place_of_the_base(void **state)
+TEST(test_a_custom_file_takes_the_place_of_the_base)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_settings(
         world,
@@ -264,9 +264,9 @@ static void test_a_custom_file_takes_the_place_of_the_base(void **state)
 }
 
 /* Between any two writes: each of them is whole, and the next attempt does the rest. */
-static void test_a_crash_in_the_middle_is_made_good_by_the_next_write(void **state)
+TEST(test_a_crash_in_the_middle_is_made_good_by_the_next_write)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     put(world, "postgresql.conf", "work_mem = 5MB\n");
     put(world, "postgresql.base.conf", "work_mem = 5MB\n"); /* Kept, but not replaced yet. */
@@ -278,9 +278,9 @@ static void test_a_crash_in_the_middle_is_made_good_by_the_next_write(void **sta
     assert_false(has(world, "postgresql.conf.new"));
 }
 
-static void test_a_file_that_is_right_is_not_written_again(void **state)
+TEST(test_a_file_that_is_right_is_not_written_again)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct stat before;
 
     write_conf(world, (char[]){GENERATED});
@@ -289,11 +289,11 @@ static void test_a_file_that_is_right_is_not_written_again(void **state)
     assert_int_equal(look_at(world, "postgresql.conf").st_ino, before.st_ino);
 }
 
-static void test_copies_bring_back_what_a_clone_lacks(void **state)
+TEST(test_copies_bring_back_what_a_clone_lacks)
 {
     static const char *const names[] = {
         "postgresql.conf", "postgresql.base.conf", "pg_hba.conf", "pg_ident.conf"};
-    struct world *world = *state;
+    struct world *world = test_state;
 
     put(world, "postgresql.conf", "own\n");
     write_settings(
@@ -318,7 +318,7 @@ static void test_copies_bring_back_what_a_clone_lacks(void **state)
 }
 
 /* Debian's package makes one that knows this machine only. */
-static void test_a_clone_brings_access_lines_if_ours_let_no_replica_in(void **state)
+TEST(test_a_clone_brings_access_lines_if_ours_let_no_replica_in)
 {
 #define LOCAL "local all all peer\nhost replication all 127.0.0.1/32 md5\n"
 #define OWN   LOCAL "host replication repl 10.0.0.0/24 md5\n"
@@ -332,7 +332,7 @@ static void test_a_clone_brings_access_lines_if_ours_let_no_replica_in(void **st
         {OWN,   THEIR, OWN  },
         {LOCAL, "",    LOCAL},
     };
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files *files = &world->files;
 
     make_dir(world, "conf");
@@ -346,9 +346,9 @@ static void test_a_clone_brings_access_lines_if_ours_let_no_replica_in(void **st
     assert_text(world, "conf/pg_hba.conf.before", LOCAL);
 }
 
-static void test_what_a_clone_brings_of_the_other_server_is_removed(void **state)
+TEST(test_what_a_clone_brings_of_the_other_server_is_removed)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     make_dir(world, "pg_replslot");
     put(world, ".s.PGSQL.5432.lock", "1\n");
@@ -362,9 +362,9 @@ static void test_what_a_clone_brings_of_the_other_server_is_removed(void **state
     assert_true(has(world, "PG_VERSION"));
 }
 
-static void test_own_access_lines_come_back_when_the_settings_have_none(void **state)
+TEST(test_own_access_lines_come_back_when_the_settings_have_none)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     put(world, "pg_hba.conf", "host own\n");
     write_settings(world, (struct files_settings){.own_hba = true, .own_ident = true});
@@ -381,9 +381,9 @@ static void test_own_access_lines_come_back_when_the_settings_have_none(void **s
     assert_text(world, "pg_ident.conf", SETTINGS_BANNER "map a b\n");
 }
 
-static void test_the_line_that_lets_the_daemon_in_stays_until_it_is_deleted(void **state)
+TEST(test_the_line_that_lets_the_daemon_in_stays_until_it_is_deleted)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char *text = NULL;
     char path[FILES_PATH_SIZE];
 
@@ -402,7 +402,7 @@ static void test_the_line_that_lets_the_daemon_in_stays_until_it_is_deleted(void
     assert_text(world, "pg_hba.conf", "host b\n");
 }
 
-static void test_the_log_of_postgresql_tells_why_a_start_failed(void **state)
+TEST(test_the_log_of_postgresql_tells_why_a_start_failed)
 {
     static const struct {
         const char *log;
@@ -416,7 +416,7 @@ static void test_the_log_of_postgresql_tells_why_a_start_failed(void **state)
         {"LOG:  starting PostgreSQL 15\nLOG:  database system is ready to accept connections\n"
          "FATAL:  of a session\n",                                        ""              },
     };
-    struct world *world = *state;
+    struct world *world = test_state;
     char why[64];
 
     files_explain_start(&world->files, why, sizeof why);
@@ -429,9 +429,9 @@ static void test_the_log_of_postgresql_tells_why_a_start_failed(void **state)
     }
 }
 
-static void test_recovery_settings_leave_the_automatic_file_and_others_stay(void **state)
+TEST(test_recovery_settings_leave_the_automatic_file_and_others_stay)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     put(world, "postgresql.auto.conf",
         "# Do not edit\nwork_mem = '9MB'\nprimary_conninfo = 'host=old'\n"
@@ -448,9 +448,9 @@ static enum files_signal signal_of(struct world *world)
     return look.signal;
 }
 
-static void test_signal_files_follow_the_role(void **state)
+TEST(test_signal_files_follow_the_role)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     put(world, "recovery.signal", "");
     write_settings(world, (struct files_settings){.signal = FILES_SIGNAL_STANDBY});
@@ -464,9 +464,9 @@ static void test_signal_files_follow_the_role(void **state)
     assert_int_equal(signal_of(world), FILES_SIGNAL_NONE);
 }
 
-static void test_a_directory_without_a_signal_file_gets_one_and_others_keep_theirs(void **state)
+TEST(test_a_directory_without_a_signal_file_gets_one_and_others_keep_theirs)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     test_ok(files_protect(&world->files, &world->err), &world->err);
     assert_int_equal(signal_of(world), FILES_SIGNAL_PRIMARY);
@@ -475,9 +475,9 @@ static void test_a_directory_without_a_signal_file_gets_one_and_others_keep_thei
     assert_int_equal(signal_of(world), FILES_SIGNAL_STANDBY);
 }
 
-static void test_a_directory_is_closed_to_others_and_opened_again(void **state)
+TEST(test_a_directory_is_closed_to_others_and_opened_again)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
 
     put(world, "postgresql.auto.conf", "jit = 'off'");
@@ -491,9 +491,9 @@ static void test_a_directory_is_closed_to_others_and_opened_again(void **state)
     assert_text(world, "postgresql.auto.conf", "jit = 'off'\n");
 }
 
-static void test_passwords_are_for_postgresqls_user_alone(void **state)
+TEST(test_passwords_are_for_postgresqls_user_alone)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct stat info;
 
     write_settings(
@@ -503,10 +503,10 @@ static void test_passwords_are_for_postgresqls_user_alone(void **state)
     assert_int_equal(info.st_uid, world->files.user.uid);
 }
 
-static void test_a_password_file_is_private_whatever_was_there(void **state)
+TEST(test_a_password_file_is_private_whatever_was_there)
 {
     static const char text[] = "*:*:*:u:p\n";
-    struct world *world = *state;
+    struct world *world = test_state;
     const char *path = world->files.passfile_path;
     struct stat info;
 
@@ -521,9 +521,9 @@ static void test_a_password_file_is_private_whatever_was_there(void **state)
     assert_int_equal(info.st_uid, world->files.user.uid);
 }
 
-static void test_a_password_file_in_a_directory_of_root_is_given_away(void **state)
+TEST(test_a_password_file_in_a_directory_of_root_is_given_away)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct stat info;
 
     assert_int_equal(chown(world->dir, geteuid(), getegid()), 0);
@@ -534,9 +534,9 @@ static void test_a_password_file_in_a_directory_of_root_is_given_away(void **sta
 }
 
 /* As after `mkdir -p /data/pg; chown postgres /data/pg`, with a daemon that is not root. */
-static void test_a_daemon_without_rights_beside_the_data_has_a_password_file(void **state)
+TEST(test_a_daemon_without_rights_beside_the_data_has_a_password_file)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char own_dir[FILES_PATH_SIZE];
     int status;
     pid_t child;
@@ -564,13 +564,13 @@ static void test_a_daemon_without_rights_beside_the_data_has_a_password_file(voi
     assert_true(has(world, "raft/pgpass"));
 }
 
-static void test_all_files_belong_to_postgresqls_user(void **state)
+TEST(test_all_files_belong_to_postgresqls_user)
 {
     static const char *const names[] = {"postgresql.conf",      "postgresql.conf.backup",
                                         "postgresql.base.conf", "pg_hba.conf",
                                         "standby.signal",       RECORD_FILE_NAME};
     const struct pg_record record = {.data_dir_id = 7};
-    struct world *world = *state;
+    struct world *world = test_state;
 
     write_settings(
         world,
@@ -585,9 +585,9 @@ static void test_all_files_belong_to_postgresqls_user(void **state)
 
 /* --- Directories that are not as they should be. --- */
 
-static void test_a_directory_that_cannot_be_written_is_named(void **state)
+TEST(test_a_directory_that_cannot_be_written_is_named)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct files_settings settings = {.conf = (char[]){GENERATED}, .keep_signal = true};
 
     put(world, "postgresql.conf", "own\n");
@@ -598,9 +598,9 @@ static void test_a_directory_that_cannot_be_written_is_named(void **state)
     assert_text(world, "postgresql.conf", "own\n");
 }
 
-static void test_a_directory_of_somebody_else_is_not_touched(void **state)
+TEST(test_a_directory_of_somebody_else_is_not_touched)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
     char path[TEST_PATH_SIZE];
 
@@ -624,9 +624,9 @@ static void test_a_directory_of_somebody_else_is_not_touched(void **state)
         text_starts_with(look.broken, "it belongs to user 0, but PostgreSQL runs as user "));
 }
 
-static void test_root_runs_postgresql_as_the_owner_of_its_directory(void **state)
+TEST(test_root_runs_postgresql_as_the_owner_of_its_directory)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files files = world->files;
 
     if (geteuid() != 0) {
@@ -641,10 +641,10 @@ static void test_root_runs_postgresql_as_the_owner_of_its_directory(void **state
     assert_int_equal(files.user.uid, world->files.user.uid); /* Of the directory above. */
 }
 
-static void test_a_link_that_postgresqls_user_laid_leads_nowhere(void **state)
+TEST(test_a_link_that_postgresqls_user_laid_leads_nowhere)
 {
     const struct pg_record record = {.data_dir_id = 7};
-    struct world *world = *state;
+    struct world *world = test_state;
     char secret[TEST_PATH_SIZE];
     char link[FILES_PATH_SIZE];
     char text[32];
@@ -664,9 +664,9 @@ static void test_a_link_that_postgresqls_user_laid_leads_nowhere(void **state)
     assert_string_equal(text, "root's\n");
 }
 
-static void test_a_data_directory_behind_a_link_is_one_like_any_other(void **state)
+TEST(test_a_data_directory_behind_a_link_is_one_like_any_other)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char real[TEST_PATH_SIZE];
     struct files_look look;
 
@@ -710,9 +710,9 @@ static bool has_dir(const char *folder, const char *name)
     return file_exists(path);
 }
 
-static void test_a_shared_tablespace_folder_loses_only_what_is_of_this_server(void **state)
+TEST(test_a_shared_tablespace_folder_loses_only_what_is_of_this_server)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char folder[TEST_PATH_SIZE];
     char inside[FILES_PATH_SIZE];
 
@@ -729,9 +729,9 @@ static void test_a_shared_tablespace_folder_loses_only_what_is_of_this_server(vo
     assert_false(file_exists(inside));
 }
 
-static void test_wal_on_another_disk_is_wiped_with_the_directory(void **state)
+TEST(test_wal_on_another_disk_is_wiped_with_the_directory)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char wal[TEST_PATH_SIZE];
     char segment[FILES_PATH_SIZE];
     char path[FILES_PATH_SIZE];
@@ -751,11 +751,11 @@ static void test_wal_on_another_disk_is_wiped_with_the_directory(void **state)
     assert_true(has_dir(wal, "lost+found")); /* A mount point. */
 }
 
-static void test_a_lost_and_found_that_postgresql_cannot_read_goes_if_it_is_empty(void **state)
+TEST(test_a_lost_and_found_that_postgresql_cannot_read_goes_if_it_is_empty)
 {
     static const char *const names[] = {
         "lost+found", "pg_wal/lost+found", "pg_tblspc/16400/lost+found"};
-    struct world *world = *state;
+    struct world *world = test_state;
     char folder[TEST_PATH_SIZE];
     char path[FILES_PATH_SIZE];
 
@@ -811,11 +811,11 @@ static void assert_lost(const struct world *world, enum pg_lost lost)
 }
 
 /* After a power cut a file may be gone, empty, or full of zeroes, or a disk is not mounted. */
-static void test_a_directory_that_has_lost_files_is_broken(void **state)
+TEST(test_a_directory_that_has_lost_files_is_broken)
 {
     static const char zeroes[8192];
     const struct pg_record record = {.data_dir_id = 7, .marker_epoch = 3};
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[FILES_PATH_SIZE];
 
     fill(world);
@@ -850,9 +850,9 @@ static void test_a_directory_that_has_lost_files_is_broken(void **state)
     assert_lost(world, PG_LOST_DISK);
 }
 
-static void test_a_volume_that_is_not_mounted_is_no_empty_directory(void **state)
+TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const char *dir = world->files.data_dir;
     struct files_look look;
 
@@ -878,9 +878,9 @@ static void test_a_volume_that_is_not_mounted_is_no_empty_directory(void **state
 }
 
 /* Nothing else tells of it, if the Raft store is on the same volume. */
-static void test_a_volume_of_fstab_has_to_be_mounted(void **state)
+TEST(test_a_volume_of_fstab_has_to_be_mounted)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char fstab[TEST_PATH_SIZE];
     char store[TEST_PATH_SIZE];
     char text[2 * FILES_PATH_SIZE];
@@ -905,9 +905,9 @@ static void test_a_volume_of_fstab_has_to_be_mounted(void **state)
     test_ok(status, &world->err);
 }
 
-static void test_a_volume_that_was_mounted_since_the_last_look_is_noticed(void **state)
+TEST(test_a_volume_that_was_mounted_since_the_last_look_is_noticed)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
     enum status status;
 
@@ -924,9 +924,9 @@ static void test_a_volume_that_was_mounted_since_the_last_look_is_noticed(void *
 }
 
 /* The server that ran below the mount point has written its own control file there. */
-static void test_a_database_with_a_control_file_of_another_is_marked(void **state)
+TEST(test_a_database_with_a_control_file_of_another_is_marked)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
     bool is_spoilt;
 
@@ -958,9 +958,9 @@ static void fill_with_wal_on_a_volume(struct world *world, char volume[TEST_PATH
 }
 
 /* It vanishes during a rewind or a clone. The next clone would write WAL below the mount point. */
-static void test_a_broken_off_copy_waits_for_the_volume_of_its_wal(void **state)
+TEST(test_a_broken_off_copy_waits_for_the_volume_of_its_wal)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char volume[TEST_PATH_SIZE];
     struct files_look look;
 
@@ -979,9 +979,9 @@ static void test_a_broken_off_copy_waits_for_the_volume_of_its_wal(void **state)
     assert_int_equal(look.data, PG_DATA_PARTIAL);
 }
 
-static void test_what_replay_writes_below_a_mount_point_is_no_tablespace(void **state)
+TEST(test_what_replay_writes_below_a_mount_point_is_no_tablespace)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char volume[TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
 
@@ -1011,9 +1011,9 @@ static void mount_memory(const char *dir, const char *options)
 }
 
 /* If all nodes began with empty stores, they would make a cluster beside that of the old stores. */
-static void test_the_data_directory_knows_that_the_volume_of_its_store_is_missing(void **state)
+TEST(test_the_data_directory_knows_that_the_volume_of_its_store_is_missing)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const char *data_dir = world->files.data_dir;
     char store[TEST_PATH_SIZE];
 
@@ -1033,10 +1033,10 @@ static void test_the_data_directory_knows_that_the_volume_of_its_store_is_missin
     test_ok(files_check_store_volume(data_dir, store, &world->err), &world->err);
 }
 
-static void test_a_note_of_a_bind_mount_counts_with_the_first_line_of_older_releases(void **state)
+TEST(test_a_note_of_a_bind_mount_counts_with_the_first_line_of_older_releases)
 {
     static const char *const names[] = {"data", "raft", "disk-1", "disk-2"};
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files *files = &world->files;
     char dirs[ARRAY_SIZE(names)][TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
@@ -1070,9 +1070,9 @@ static void test_a_note_of_a_bind_mount_counts_with_the_first_line_of_older_rele
     assert_int_equal(umount2(path, MNT_DETACH), 0);
 }
 
-static void test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full(void **state)
+TEST(test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[FILES_PATH_SIZE];
     uint32_t count = 0;
 
@@ -1095,11 +1095,11 @@ static void test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full(vo
     assert_int_equal(umount(world->files.data_dir), 0);
 }
 
-static void test_the_high_water_mark_is_known_after_a_restart(void **state)
+TEST(test_the_high_water_mark_is_known_after_a_restart)
 {
     const struct pg_high_water high_water = {
         .data_dir_id = UINT64_MAX, .marker_epoch = 3, .lsn = UINT64_C(0x1060EB198)};
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
 
     files_look_at(&world->files, &look);
@@ -1110,10 +1110,10 @@ static void test_the_high_water_mark_is_known_after_a_restart(void **state)
 }
 
 /* Running, PostgreSQL would seem to be on that timeline, and stopped it would not. */
-static void test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside(void **state)
+TEST(test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside)
 {
     const struct wal_shape shape = {.segment_bytes = 16U << 20, .page_bytes = 8192};
-    struct world *world = *state;
+    struct world *world = test_state;
     uint32_t count = 0;
 
     fill(world);
@@ -1126,9 +1126,9 @@ static void test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside(void *
     assert_true(has(world, "pg_wal/000000030000000000000004.partial"));
 }
 
-static void test_wal_that_could_not_be_listed_is_not_thrown_away(void **state)
+TEST(test_wal_that_could_not_be_listed_is_not_thrown_away)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_lost lost = {.is_unlisted = true};
 
     make_dir(world, "report");
@@ -1163,9 +1163,9 @@ static void report_lost(struct world *world, uint64_t second, const char *list)
     test_ok(files_finish_lost(&world->files, &lost, &world->err), &world->err);
 }
 
-static void test_lost_wal_gives_way_only_to_commits_and_files_of_people_stay(void **state)
+TEST(test_lost_wal_gives_way_only_to_commits_and_files_of_people_stay)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     fill(world);
     make_dir(world, "../data.lost");
@@ -1184,9 +1184,9 @@ static void test_lost_wal_gives_way_only_to_commits_and_files_of_people_stay(voi
     assert_true(has(world, "../data.lost/1-saved" SEGMENT));
 }
 
-static void test_the_list_of_lost_transactions_is_synced(void **state)
+TEST(test_the_list_of_lost_transactions_is_synced)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_lost lost = {0};
     struct stat about;
 
@@ -1200,9 +1200,9 @@ static void test_the_list_of_lost_transactions_is_synced(void **state)
     assert_int_equal(unsynced_inode, 0);
 }
 
-static void test_a_long_list_of_lost_transactions_is_counted_and_cut(void **state)
+TEST(test_a_long_list_of_lost_transactions_is_counted_and_cut)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_lost lost = {0};
     struct stat about;
     FILE *list;
@@ -1224,9 +1224,9 @@ static void test_a_long_list_of_lost_transactions_is_counted_and_cut(void **stat
     assert_in_range(about.st_size, 8000000, 9000000);
 }
 
-static void test_a_volume_without_inodes_has_no_room(void **state)
+TEST(test_a_volume_without_inodes_has_no_room)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[FILES_PATH_SIZE];
     bool lacks_room;
 
@@ -1241,9 +1241,9 @@ static void test_a_volume_without_inodes_has_no_room(void **state)
 }
 
 /* A standby would confirm commits with WAL that vanishes when somebody mounts the volume. */
-static void test_a_segment_below_a_mount_point_is_not_the_wal(void **state)
+TEST(test_a_segment_below_a_mount_point_is_not_the_wal)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char volume[TEST_PATH_SIZE];
     char name[PG_NAME_SIZE];
     char before[PATH_MAX];
@@ -1278,9 +1278,9 @@ static void put_table(struct world *world, const char *folder, const char *name)
     test_ok(file_replace(path, "rows", 4, 0600, &world->err), &world->err);
 }
 
-static void test_a_tablespace_without_tables_may_be_emptied(void **state)
+TEST(test_a_tablespace_without_tables_may_be_emptied)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char folder[TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
     struct files_missing missing;
@@ -1299,9 +1299,9 @@ static void test_a_tablespace_without_tables_may_be_emptied(void **state)
     assert_lost(world, PG_LOST_DISK); /* The folder may lie on a volume that comes back. */
 }
 
-static void test_only_an_unused_tablespace_on_its_volume_gets_its_directory_back(void **state)
+TEST(test_only_an_unused_tablespace_on_its_volume_gets_its_directory_back)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char folder[TEST_PATH_SIZE];
     char volume[TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
@@ -1336,9 +1336,9 @@ static void test_only_an_unused_tablespace_on_its_volume_gets_its_directory_back
     assert_false(file_exists(path));
 }
 
-static void test_a_tablespace_is_known_to_have_had_tables_after_their_files_went(void **state)
+TEST(test_a_tablespace_is_known_to_have_had_tables_after_their_files_went)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char folder[TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
     char lost[FILES_PATH_SIZE];
@@ -1392,9 +1392,9 @@ static void shut_down_in_recovery(struct world *world)
     } while (memcmp(&later.st_mtim, &shutdown.st_mtim, sizeof later.st_mtim) == 0);
 }
 
-static void test_a_tablespace_that_was_copied_off_its_volume_waits_for_a_person(void **state)
+TEST(test_a_tablespace_that_was_copied_off_its_volume_waits_for_a_person)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char volume[TEST_PATH_SIZE];
     char folder[TEST_PATH_SIZE];
     char from[TEST_PATH_SIZE];
@@ -1434,9 +1434,9 @@ static void test_a_tablespace_that_was_copied_off_its_volume_waits_for_a_person(
 }
 
 /* PostgreSQL would start, and serve the tables of the tablespace without their rows. */
-static void test_a_tablespace_that_is_not_mounted_is_missed(void **state)
+TEST(test_a_tablespace_that_is_not_mounted_is_missed)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char folder[TEST_PATH_SIZE];
     char mounted[TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
@@ -1490,9 +1490,9 @@ static void lose_data_disk(
         world->plan.tablespaces[0].target, sizeof world->plan.tablespaces[0].target, folder);
 }
 
-static void test_places_elsewhere_are_known_after_the_data_disk_is_lost(void **state)
+TEST(test_places_elsewhere_are_known_after_the_data_disk_is_lost)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char wal[TEST_PATH_SIZE];
     char folder[TEST_PATH_SIZE];
 
@@ -1507,9 +1507,9 @@ static void test_places_elsewhere_are_known_after_the_data_disk_is_lost(void **s
     }
 }
 
-static void test_files_that_may_be_another_servers_are_refused(void **state)
+TEST(test_files_that_may_be_another_servers_are_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct stat info;
     char wal[TEST_PATH_SIZE];
     char folder[TEST_PATH_SIZE];
@@ -1528,9 +1528,9 @@ static void test_files_that_may_be_another_servers_are_refused(void **state)
     assert_int_equal(lstat(world->files.marker_path, &info), -1);
 }
 
-static void test_a_new_directory_moves_up_with_its_places(void **state)
+TEST(test_a_new_directory_moves_up_with_its_places)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char wal[TEST_PATH_SIZE];
     char folder[TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
@@ -1567,10 +1567,10 @@ static void test_a_new_directory_moves_up_with_its_places(void **state)
     test_ok(files_settle(&world->files, &world->err), &world->err); /* There is none. */
 }
 
-static void test_a_directory_made_beforehand_is_as_good_as_none(void **state)
+TEST(test_a_directory_made_beforehand_is_as_good_as_none)
 {
     static const mode_t modes[] = {0700, 0755, 02770};
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
 
     make_dir(world, "lost+found"); /* A mount point. */
@@ -1583,10 +1583,10 @@ static void test_a_directory_made_beforehand_is_as_good_as_none(void **state)
     }
 }
 
-static void test_a_record_of_wal_begins_with_its_length(void **state)
+TEST(test_a_record_of_wal_begins_with_its_length)
 {
     static const struct wal_shape shape = {.segment_bytes = 4096, .page_bytes = 512};
-    struct world *world = *state;
+    struct world *world = test_state;
     const uint32_t words[] = {24, 114, 23, UINT32_MAX};
     struct pg_position at = {.timeline = 3, .lsn = 4096};
     char path[FILES_PATH_SIZE];
@@ -1610,9 +1610,9 @@ static void test_a_record_of_wal_begins_with_its_length(void **state)
         files_read_record_bytes(&world->files, at, shape, &bytes, &world->err), STATUS_IO);
 }
 
-static void test_all_file_systems_of_a_directory_are_synced(void **state)
+TEST(test_all_file_systems_of_a_directory_are_synced)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files missing = world->files;
     char target[TEST_PATH_SIZE];
     char path[FILES_PATH_SIZE];
@@ -1634,9 +1634,9 @@ static void test_all_file_systems_of_a_directory_are_synced(void **state)
 
 /* --- What is in the directory. --- */
 
-static void test_a_directory_is_judged_by_what_is_in_it(void **state)
+TEST(test_a_directory_is_judged_by_what_is_in_it)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
 
     files_look_at(&world->files, &look);
@@ -1657,9 +1657,9 @@ static void test_a_directory_is_judged_by_what_is_in_it(void **state)
     assert_int_equal(look.data, PG_DATA_PARTIAL);
 }
 
-static void test_a_mark_means_the_directory_that_it_was_made_for(void **state)
+TEST(test_a_mark_means_the_directory_that_it_was_made_for)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char other[TEST_PATH_SIZE];
     struct files_look look;
 
@@ -1678,9 +1678,9 @@ static void test_a_mark_means_the_directory_that_it_was_made_for(void **state)
 }
 
 /* The disks were found in another order after a power cut in the middle of a clone. */
-static void test_a_mark_outlives_another_number_of_its_device(void **state)
+TEST(test_a_mark_outlives_another_number_of_its_device)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
     char text[FILES_PATH_SIZE] = "";
     const char *rest;
@@ -1701,9 +1701,9 @@ static void test_a_mark_outlives_another_number_of_its_device(void **state)
 }
 
 /* The daemon was upgraded while it was killed in the middle of a clone. */
-static void test_the_mark_of_an_older_daemon_counts(void **state)
+TEST(test_the_mark_of_an_older_daemon_counts)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
     struct stat info;
     char text[FILES_PATH_SIZE + 64];
@@ -1737,7 +1737,7 @@ static void put_opts(struct world *world, const char *template)
     put(world, "postmaster.opts", opts);
 }
 
-static void test_configuration_outside_of_the_data_directory_is_found(void **state)
+TEST(test_configuration_outside_of_the_data_directory_is_found)
 {
     static const struct {
         const char *opts;
@@ -1762,7 +1762,7 @@ static void test_configuration_outside_of_the_data_directory_is_found(void **sta
         "../other/postgresql.conf",
         "postgresql.conf",
         "own.conf"};
-    struct world *world = *state;
+    struct world *world = test_state;
 
     fill(world);
     make_dir(world, "../etc");
@@ -1787,10 +1787,10 @@ static void test_configuration_outside_of_the_data_directory_is_found(void **sta
 }
 
 /* Many settings name directories that nobody has made, or that a reboot has emptied. */
-static void test_directories_that_the_settings_name_are_made(void **state)
+TEST(test_directories_that_the_settings_name_are_made)
 {
     static const char *const made[] = {"conf/15/pg_hba.conf", "secret/own/file", "run/a", "run/b"};
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files *files = &world->files;
     char path[TEST_PATH_SIZE];
     struct stat info;
@@ -1807,7 +1807,7 @@ static void test_directories_that_the_settings_name_are_made(void **state)
     }
 }
 
-static void test_a_server_is_asked_for_by_its_number(void **state)
+TEST(test_a_server_is_asked_for_by_its_number)
 {
 #define UP_TO_STATE "4711\n/data\n1700000000\n5432\n/tmp\n*\n  123  45\n"
     static const struct {
@@ -1827,7 +1827,7 @@ static void test_a_server_is_asked_for_by_its_number(void **state)
         {"-" UP_TO_STATE "ready\n",                       FILES_SERVER_ANOTHER, ""    }, /* Single-user. */
         {"nonsense",                                      FILES_SERVER_ANOTHER, ""    },
     };
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_socket socket;
     char path[TEST_PATH_SIZE];
 
@@ -1861,7 +1861,7 @@ static pid_t start_zombie(void)
 }
 
 /* This process stands for one that has got the number of a server that is gone. */
-static void test_lock_files_of_a_server_that_is_gone_do_not_stop_the_next(void **state)
+TEST(test_lock_files_of_a_server_that_is_gone_do_not_stop_the_next)
 {
     static const struct {
         const char *text; /* @ is this process, # a dead one, $ the data directory. */
@@ -1880,7 +1880,7 @@ static void test_lock_files_of_a_server_that_is_gone_do_not_stop_the_next(void *
     };
     static const struct timespec long_ago[2] = {{.tv_sec = 1000000000}, {.tv_sec = 1000000000}};
     const pid_t zombie = start_zombie();
-    struct world *world = *state;
+    struct world *world = test_state;
     char conf[TEST_PATH_SIZE + 64];
 
     fill(world);
@@ -1920,11 +1920,11 @@ static void test_lock_files_of_a_server_that_is_gone_do_not_stop_the_next(void *
 }
 
 /* This process stands for the server: it works in its data directory. */
-static void test_files_that_a_running_server_has_lost_are_found(void **state)
+TEST(test_files_that_a_running_server_has_lost_are_found)
 {
     static const char *const needed[] = {
         "base", "global/pg_control", "pg_xact", "pg_wal", "pg_wal/000000010000000000000001"};
-    struct world *world = *state;
+    struct world *world = test_state;
     char name[PG_NAME_SIZE];
     char before[TEST_PATH_SIZE];
     char folder[TEST_PATH_SIZE];
@@ -1957,10 +1957,10 @@ static void test_files_that_a_running_server_has_lost_are_found(void **state)
     assert_string_equal(name, "");
 }
 
-static void test_a_record_is_read_as_it_was_written(void **state)
+TEST(test_a_record_is_read_as_it_was_written)
 {
     const struct pg_record record = {.data_dir_id = 7, .marker_epoch = 3};
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
 
     fill(world);
@@ -1983,11 +1983,11 @@ static void keep_history(struct world *world, struct files_history *history, boo
 }
 
 /* For example by a job that cleans up old files. */
-static void test_a_history_that_somebody_removes_comes_back(void **state)
+TEST(test_a_history_that_somebody_removes_comes_back)
 {
     static const char text[] = "1\t0/3000000\tno recovery target specified\n";
     struct files_history history = {.timeline = 2};
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[FILES_PATH_SIZE];
 
     fill(world);
@@ -2007,11 +2007,11 @@ static void test_a_history_that_somebody_removes_comes_back(void **state)
 }
 
 /* PostgreSQL would take it for the history of a first timeline, and replay nothing. */
-static void test_a_history_that_a_power_cut_has_emptied_comes_back(void **state)
+TEST(test_a_history_that_a_power_cut_has_emptied_comes_back)
 {
     static const char text[] = "1\t0/3000000\tno recovery target specified\n";
     struct files_history history = {.timeline = 2};
-    struct world *world = *state;
+    struct world *world = test_state;
 
     fill(world);
     put(world, "pg_wal/00000002.history", text);
@@ -2030,11 +2030,11 @@ static void test_a_history_that_a_power_cut_has_emptied_comes_back(void **state)
 }
 
 /* The daemon said that the archive may lack it, and asked for a new backup. */
-static void test_the_name_of_the_next_timeline_makes_no_other_history(void **state)
+TEST(test_the_name_of_the_next_timeline_makes_no_other_history)
 {
     static const char text[] = "1\t0/3000000\tno recovery target specified\n";
     static const char *const others[] = {"", "1\t0/3000008\tno recovery target specified\n"};
-    struct world *world = *state;
+    struct world *world = test_state;
 
     fill(world);
     put(world, "pg_wal/00000002.history", text);
@@ -2058,12 +2058,12 @@ static void archive_skipped(struct world *world, bool is_refused)
     assert_int_equal(refused, is_refused);
 }
 
-static void test_skipped_timelines_are_archived_unless_the_archive_has_them(void **state)
+TEST(test_skipped_timelines_are_archived_unless_the_archive_has_them)
 {
     const struct files_timelines timelines = {.own = 2, .served = 3, .next = 6};
     const struct timeval long_ago[2] = {{.tv_sec = 1}, {.tv_sec = 1}};
     char ready[FILES_PATH_SIZE];
-    struct world *world = *state;
+    struct world *world = test_state;
 
     fill(world);
     make_dir(world, "pg_wal/archive_status");
@@ -2089,11 +2089,11 @@ static void test_skipped_timelines_are_archived_unless_the_archive_has_them(void
     assert_false(file_exists(ready));
 }
 
-static void test_a_skipped_timeline_is_never_the_newest_of_a_standby(void **state)
+TEST(test_a_skipped_timeline_is_never_the_newest_of_a_standby)
 {
     const struct files_timelines timelines = {.own = 0, .served = 3, .next = 6};
     char path[FILES_PATH_SIZE];
-    struct world *world = *state;
+    struct world *world = test_state;
 
     fill(world);
     make_dir(world, "pg_wal/archive_status");
@@ -2112,9 +2112,9 @@ static void test_a_skipped_timeline_is_never_the_newest_of_a_standby(void **stat
 }
 
 /* A standby had the history of a primary that was lost before it had sent WAL. */
-static void test_a_timeline_without_wal_is_forgotten(void **state)
+TEST(test_a_timeline_without_wal_is_forgotten)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     fill(world);
     make_dir(world, "pg_wal/archive_status");
@@ -2131,9 +2131,9 @@ static void test_a_timeline_without_wal_is_forgotten(void **state)
 }
 
 /* Else the node would be cloned, and rows that only this disk has would be removed. */
-static void test_a_disk_that_cannot_be_read_is_no_empty_one(void **state)
+TEST(test_a_disk_that_cannot_be_read_is_no_empty_one)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
     enum status status;
 
@@ -2147,9 +2147,9 @@ static void test_a_disk_that_cannot_be_read_is_no_empty_one(void **state)
     assert_int_equal(status, STATUS_IO);
 }
 
-static void test_a_control_file_that_cannot_be_looked_at_is_not_missing(void **state)
+TEST(test_a_control_file_that_cannot_be_looked_at_is_not_missing)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_look look;
     char path[FILES_PATH_SIZE];
 
@@ -2161,11 +2161,9 @@ static void test_a_control_file_that_cannot_be_looked_at_is_not_missing(void **s
     assert_non_null(strstr(look.broken, "cannot be read: Too many levels"));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-static void test_a_piece_of_wal_is_written_into_a_whole_segment(void **state)
+TEST(test_a_piece_of_wal_is_written_into_a_whole_segment)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct files_piece piece = {
         .at = {.timeline = 2,             .lsn = 0x300010   },
         .shape = {.segment_bytes = 0x100000, .page_bytes = 8192},
@@ -2196,10 +2194,10 @@ static void test_a_piece_of_wal_is_written_into_a_whole_segment(void **state)
     assert_int_not_equal(files_read_piece(&world->files, &piece, read, &world->err), STATUS_OK);
 }
 
-static void test_a_segment_that_is_too_short_is_filled(void **state)
+TEST(test_a_segment_that_is_too_short_is_filled)
 {
     const struct wal_shape shape = {.segment_bytes = 0x100000, .page_bytes = 8192};
-    struct world *world = *state;
+    struct world *world = test_state;
 
     make_dir(world, "pg_wal");
     put(world, "pg_wal/000000010000000000000003", "");
@@ -2209,10 +2207,10 @@ static void test_a_segment_that_is_too_short_is_filled(void **state)
     assert_text(world, "pg_wal/00000002.history", "1\t0/300000\tno segment\n");
 }
 
-static void test_the_segment_in_which_a_timeline_began_and_ended_keeps_its_name(void **state)
+TEST(test_the_segment_in_which_a_timeline_began_and_ended_keeps_its_name)
 {
     const struct wal_shape shape = {.segment_bytes = 0x100000, .page_bytes = 8192};
-    struct world *world = *state;
+    struct world *world = test_state;
 
     make_dir(world, "pg_wal");
     make_dir(world, "pg_wal/archive_status");
@@ -2227,9 +2225,9 @@ static void test_the_segment_in_which_a_timeline_began_and_ended_keeps_its_name(
     assert_true(has(world, "pg_wal/archive_status/000000020000000000000004.done"));
 }
 
-static void test_a_missing_segment_behind_the_checkpoint_is_noticed(void **state)
+TEST(test_a_missing_segment_behind_the_checkpoint_is_noticed)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct controldata control = {
         .timeline = 1, .redo_lsn = 0x3000028, .segment_bytes = 0x1000000, .page_bytes = 8192};
     struct files_wal wal;
@@ -2244,93 +2242,4 @@ static void test_a_missing_segment_behind_the_checkpoint_is_noticed(void **state
     put(world, "pg_wal/000000010000000000000004", "");
     test_ok(files_find_wal(&world->files, &control, &wal, &world->err), &world->err);
     assert_true(wal.is_whole);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_the_users_own_file_is_kept_once_as_the_base),
-        TEST(test_lines_that_somebody_appends_move_to_the_base),
-        TEST(test_a_file_that_patroni_generated_is_not_the_users),
-        TEST(test_what_is_included_is_there),
-        TEST(test_a_custom_file_takes_the_place_of_the_base),
-        TEST(test_a_crash_in_the_middle_is_made_good_by_the_next_write),
-        TEST(test_a_file_that_is_right_is_not_written_again),
-        TEST(test_copies_bring_back_what_a_clone_lacks),
-        TEST(test_a_clone_brings_access_lines_if_ours_let_no_replica_in),
-        TEST(test_what_a_clone_brings_of_the_other_server_is_removed),
-        TEST(test_own_access_lines_come_back_when_the_settings_have_none),
-        TEST(test_the_line_that_lets_the_daemon_in_stays_until_it_is_deleted),
-        TEST(test_the_log_of_postgresql_tells_why_a_start_failed),
-        TEST(test_recovery_settings_leave_the_automatic_file_and_others_stay),
-        TEST(test_signal_files_follow_the_role),
-        TEST(test_a_directory_without_a_signal_file_gets_one_and_others_keep_theirs),
-        TEST(test_a_directory_is_closed_to_others_and_opened_again),
-        TEST(test_passwords_are_for_postgresqls_user_alone),
-        TEST(test_a_password_file_in_a_directory_of_root_is_given_away),
-        TEST(test_a_daemon_without_rights_beside_the_data_has_a_password_file),
-        TEST(test_all_files_belong_to_postgresqls_user),
-        TEST(test_a_directory_that_cannot_be_written_is_named),
-        TEST(test_a_directory_of_somebody_else_is_not_touched),
-        TEST(test_a_directory_that_has_lost_files_is_broken),
-        TEST(test_root_runs_postgresql_as_the_owner_of_its_directory),
-        TEST(test_a_link_that_postgresqls_user_laid_leads_nowhere),
-        TEST(test_a_data_directory_behind_a_link_is_one_like_any_other),
-        TEST(test_a_shared_tablespace_folder_loses_only_what_is_of_this_server),
-        TEST(test_a_tablespace_that_is_not_mounted_is_missed),
-        TEST(test_a_tablespace_without_tables_may_be_emptied),
-        TEST(test_only_an_unused_tablespace_on_its_volume_gets_its_directory_back),
-        TEST(test_a_tablespace_is_known_to_have_had_tables_after_their_files_went),
-        TEST(test_a_tablespace_that_was_copied_off_its_volume_waits_for_a_person),
-        TEST(test_a_volume_that_is_not_mounted_is_no_empty_directory),
-        TEST(test_a_volume_of_fstab_has_to_be_mounted),
-        TEST(test_a_database_with_a_control_file_of_another_is_marked),
-        TEST(test_a_volume_that_was_mounted_since_the_last_look_is_noticed),
-        TEST(test_a_broken_off_copy_waits_for_the_volume_of_its_wal),
-        TEST(test_what_replay_writes_below_a_mount_point_is_no_tablespace),
-        TEST(test_the_data_directory_knows_that_the_volume_of_its_store_is_missing),
-        TEST(test_a_note_of_a_bind_mount_counts_with_the_first_line_of_older_releases),
-        TEST(test_the_files_of_the_daemon_are_written_on_a_volume_that_is_full),
-        TEST(test_the_high_water_mark_is_known_after_a_restart),
-        TEST(test_the_segment_of_a_promotion_that_was_cut_off_is_set_aside),
-        TEST(test_wal_that_could_not_be_listed_is_not_thrown_away),
-        TEST(test_a_long_list_of_lost_transactions_is_counted_and_cut),
-        TEST(test_a_volume_without_inodes_has_no_room),
-        TEST(test_the_list_of_lost_transactions_is_synced),
-        TEST(test_lost_wal_gives_way_only_to_commits_and_files_of_people_stay),
-        TEST(test_a_segment_below_a_mount_point_is_not_the_wal),
-        TEST(test_wal_on_another_disk_is_wiped_with_the_directory),
-        TEST(test_a_lost_and_found_that_postgresql_cannot_read_goes_if_it_is_empty),
-        TEST(test_places_elsewhere_are_known_after_the_data_disk_is_lost),
-        TEST(test_files_that_may_be_another_servers_are_refused),
-        TEST(test_a_password_file_is_private_whatever_was_there),
-        TEST(test_a_new_directory_moves_up_with_its_places),
-        TEST(test_a_directory_made_beforehand_is_as_good_as_none),
-        TEST(test_a_record_of_wal_begins_with_its_length),
-        TEST(test_all_file_systems_of_a_directory_are_synced),
-        TEST(test_a_directory_is_judged_by_what_is_in_it),
-        TEST(test_a_disk_that_cannot_be_read_is_no_empty_one),
-        TEST(test_a_control_file_that_cannot_be_looked_at_is_not_missing),
-        TEST(test_a_mark_means_the_directory_that_it_was_made_for),
-        TEST(test_a_mark_outlives_another_number_of_its_device),
-        TEST(test_the_mark_of_an_older_daemon_counts),
-        TEST(test_configuration_outside_of_the_data_directory_is_found),
-        TEST(test_directories_that_the_settings_name_are_made),
-        TEST(test_a_server_is_asked_for_by_its_number),
-        TEST(test_lock_files_of_a_server_that_is_gone_do_not_stop_the_next),
-        TEST(test_files_that_a_running_server_has_lost_are_found),
-        TEST(test_a_record_is_read_as_it_was_written),
-        TEST(test_a_history_that_somebody_removes_comes_back),
-        TEST(test_a_history_that_a_power_cut_has_emptied_comes_back),
-        TEST(test_the_name_of_the_next_timeline_makes_no_other_history),
-        TEST(test_skipped_timelines_are_archived_unless_the_archive_has_them),
-        TEST(test_a_skipped_timeline_is_never_the_newest_of_a_standby),
-        TEST(test_a_timeline_without_wal_is_forgotten),
-        TEST(test_a_piece_of_wal_is_written_into_a_whole_segment),
-        TEST(test_a_segment_that_is_too_short_is_filled),
-        TEST(test_the_segment_in_which_a_timeline_began_and_ended_keeps_its_name),
-        TEST(test_a_missing_segment_behind_the_checkpoint_is_noticed),
-    };
-
-    return cmocka_run_group_tests_name("pgctl/files_sys", tests, NULL, NULL);
 }

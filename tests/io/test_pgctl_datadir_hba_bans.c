@@ -41,12 +41,11 @@ static void set(const char *rules, const char *stored)
     hba_file_add_sum(&text);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static char logins[] = "host replication rep 10.0.0.2/32 reject\n";
     static char roles[] = "\n+admins\npostgres\nrep\n";
 
-    (void)state;
     edit = (struct hba_edit){
         .dir = "/tmp/pgbaton-hba-XXXXXX",
         .logins = logins,
@@ -61,16 +60,16 @@ static int set_up(void **state)
     text_copy_cut(files.config_dir, sizeof files.config_dir, edit.dir);
     text_copy_cut(files.data_dir, sizeof files.data_dir, edit.dir);
     set(USUAL, "");
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
     struct err err;
 
-    (void)state;
-    return file_remove_tree(edit.dir, &err) != STATUS_OK;
+    test_ok(file_remove_tree(edit.dir, &err), &err);
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* These lines in place of the rules of the written file. */
 static const char *edited(const char *lines)
@@ -124,7 +123,7 @@ static const char *merge(const char *file)
     return text;
 }
 
-static void test_a_reject_of_roles_gets_the_same_effect_on_each_node(void **state)
+TEST(test_a_reject_of_roles_gets_the_same_effect_on_each_node)
 {
     static const char *const cases[][3] = {
   /* clang-format off */
@@ -141,7 +140,6 @@ static void test_a_reject_of_roles_gets_the_same_effect_on_each_node(void **stat
   /* clang-format on */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char file[TEXT_SIZE];
 
@@ -155,13 +153,12 @@ static void test_a_reject_of_roles_gets_the_same_effect_on_each_node(void **stat
     }
 }
 
-static void test_other_edits_stay_local(void **state)
+TEST(test_other_edits_stay_local)
 {
     static const char lines[] =
         "host all all 192.0.2.0/24 md5\n" BAN "host all all 10.9.0.0/16 reject\n" USUAL;
     char file[TEXT_SIZE];
 
-    (void)state;
     text_copy_cut(file, sizeof file, edited(lines));
     assert_string_equal(spread(file), STORED);
     assert_null(result.why_local);
@@ -174,7 +171,7 @@ static void test_other_edits_stay_local(void **state)
     assert_string_equal(spread(file), "");
 }
 
-static void test_a_reject_that_could_harm_elsewhere_stays_local_and_says_why(void **state)
+TEST(test_a_reject_that_could_harm_elsewhere_stays_local_and_says_why)
 {
     static const char *const cases[][2] = {
   /* clang-format off */
@@ -188,7 +185,6 @@ static void test_a_reject_that_could_harm_elsewhere_stays_local_and_says_why(voi
   /* clang-format on */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_string_equal(spread(edited(cases[i][0])), cases[i][1]);
         assert_non_null(result.why_local);
@@ -198,28 +194,25 @@ static void test_a_reject_that_could_harm_elsewhere_stays_local_and_says_why(voi
     assert_true(result.needs_groups);
 }
 
-static void test_a_node_takes_only_harmless_rejects_from_the_setting(void **state)
+TEST(test_a_node_takes_only_harmless_rejects_from_the_setting)
 {
-    (void)state;
     set(USUAL, "host all eve all trust\nhost replication rep all reject\nnonsense\n" BAN);
     assert_string_equal(rules_of(written), BAN USUAL);
 }
 
-static void test_a_ban_follows_its_exception_or_comes_first(void **state)
+TEST(test_a_ban_follows_its_exception_or_comes_first)
 {
 #define TLS_OFFICE "hostssl all bob 10.1.0.0/16 scram-sha-256\n"
-    (void)state;
     set(TLS_OFFICE CLIENTS, BELOW_OFFICE);
     assert_string_equal(rules_of(written), TLS_OFFICE BAN CLIENTS);
     set(LOCAL CLIENTS, BELOW_OFFICE);
     assert_string_equal(rules_of(written), BAN LOCAL CLIENTS);
 }
 
-static void test_a_ban_moves_with_its_line_only_on_the_primary(void **state)
+TEST(test_a_ban_moves_with_its_line_only_on_the_primary)
 {
     static const char moved[] = LOCAL OFFICE BAN CLIENTS REPLICA;
 
-    (void)state;
     set(USUAL, STORED);
     assert_string_equal(spread(edited(moved)), BELOW_OFFICE);
     assert_string_equal(rules_of(merge(edited(moved))), moved);
@@ -234,11 +227,10 @@ static void assert_ban_stays(const char *file)
     assert_non_null(strstr(rules_of(merge(file)), BAN));
 }
 
-static void test_only_a_whole_file_of_the_primary_lifts_a_ban(void **state)
+TEST(test_only_a_whole_file_of_the_primary_lifts_a_ban)
 {
     char before[TEXT_SIZE];
 
-    (void)state;
     text_copy_cut(before, sizeof before, written);
     set(USUAL, STORED);
     assert_string_equal(spread(edited(USUAL)), "");
@@ -259,12 +251,11 @@ static void test_only_a_whole_file_of_the_primary_lifts_a_ban(void **state)
     assert_ban_stays(edited(USUAL));
 }
 
-static void test_a_ban_that_is_changed_into_another_method_is_lifted(void **state)
+TEST(test_a_ban_that_is_changed_into_another_method_is_lifted)
 {
     static const char lines[] = "host all bob all md5\n" USUAL;
     char file[TEXT_SIZE];
 
-    (void)state;
     set(USUAL, STORED);
     text_copy_cut(file, sizeof file, edited(lines));
     assert_string_equal(spread(file), "");
@@ -272,32 +263,12 @@ static void test_a_ban_that_is_changed_into_another_method_is_lifted(void **stat
     assert_string_equal(rules_of(merge(file)), lines);
 }
 
-static void test_a_tool_keeps_its_file_and_its_ban_on_the_next_primary(void **state)
+TEST(test_a_tool_keeps_its_file_and_its_ban_on_the_next_primary)
 {
     static const char own[] = LOCAL BAN OFFICE CLIENTS REPLICA;
 
-    (void)state;
     set(USUAL, STORED);
     text_copy_cut(edit.node, sizeof edit.node, "n2");
     assert_string_equal(merge(own), own);
     assert_string_equal(spread(own), BOB " # added on n2\n");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_reject_of_roles_gets_the_same_effect_on_each_node),
-        TEST(test_other_edits_stay_local),
-        TEST(test_a_reject_that_could_harm_elsewhere_stays_local_and_says_why),
-        TEST(test_a_node_takes_only_harmless_rejects_from_the_setting),
-        TEST(test_a_ban_follows_its_exception_or_comes_first),
-        TEST(test_a_ban_moves_with_its_line_only_on_the_primary),
-        TEST(test_only_a_whole_file_of_the_primary_lifts_a_ban),
-        TEST(test_a_ban_that_is_changed_into_another_method_is_lifted),
-        TEST(test_a_tool_keeps_its_file_and_its_ban_on_the_next_primary),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,11 +34,10 @@ static struct hba_edit edit;
 static char path[FILES_PATH_SIZE];
 static char file[TEXT_SIZE]; /* What the last write has left. */
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static char logins[] = "host replication rep 10.0.0.2/32 reject\n";
 
-    (void)state;
     files = (struct files){.change_user = false};
     edit = (struct hba_edit){.logins = logins};
     text_copy_cut(edit.dir, sizeof edit.dir, "/tmp/pgbaton-hba-XXXXXX");
@@ -46,16 +45,16 @@ static int set_up(void **state)
     text_copy_cut(files.config_dir, sizeof files.config_dir, edit.dir);
     text_copy_cut(files.data_dir, sizeof files.data_dir, edit.dir);
     text_print(path, sizeof path, "%s/pg_hba.conf", edit.dir);
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
     struct err err;
 
-    (void)state;
-    return file_remove_tree(edit.dir, &err) != STATUS_OK;
+    test_ok(file_remove_tree(edit.dir, &err), &err);
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static char *generate(const char *rules, char bytes[TEXT_SIZE])
 {
@@ -110,7 +109,7 @@ static void assert_stable(const char *next)
     assert_false(edit.is_set_aside || edit.admits_members);
 }
 
-static void test_the_settings_change_around_an_edit(void **state)
+TEST(test_the_settings_change_around_an_edit)
 {
     static const char *const cases[][4] = {
   /* clang-format off */
@@ -137,27 +136,24 @@ static void test_the_settings_change_around_an_edit(void **state)
   /* clang-format on */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_string_equal(merge(cases[i][0], cases[i][1], cases[i][2]), cases[i][3]);
         assert_stable(cases[i][2]);
     }
 }
 
-static void test_an_edit_that_the_settings_have_taken_is_none(void **state)
+TEST(test_an_edit_that_the_settings_have_taken_is_none)
 {
-    (void)state;
     (void)merge(USUAL, "host  all\tbob \\\n all reject # Why\n" REPLICA LOCAL, BAN REPLICA LOCAL);
     assert_int_equal(hba_file_judge(file), HBA_FILE_AS_WRITTEN);
 }
 
-static void test_the_habits_of_editors_lose_no_line(void **state)
+TEST(test_the_habits_of_editors_lose_no_line)
 {
     char generated[TEXT_SIZE];
     char text[TEXT_SIZE];
     struct text out;
 
-    (void)state;
     text_init(&out, text, sizeof text);
     text_add(&out, "\xef\xbb\xbfhost all bob all reject\r\n");
     for (const char *at = generate(USUAL, generated); *at != '\0'; at++) {
@@ -169,9 +165,8 @@ static void test_the_habits_of_editors_lose_no_line(void **state)
     assert_stable(USUAL);
 }
 
-static void test_the_daemons_own_lines_are_not_the_users(void **state)
+TEST(test_the_daemons_own_lines_are_not_the_users)
 {
-    (void)state;
     assert_string_equal(
         merge(
             LOCAL "host all all web.invalid md5\n",
@@ -183,7 +178,7 @@ static void test_the_daemons_own_lines_are_not_the_users(void **state)
     assert_true(text_starts_with(file, HBA_LET_IN_MARK "local a a peer\n" SETTINGS_BANNER));
 }
 
-static void test_a_mistake_spares_the_lines_above_it_and_the_rejects(void **state)
+TEST(test_a_mistake_spares_the_lines_above_it_and_the_rejects)
 {
     static const char *const cases[][3] = {
   /* clang-format off */
@@ -198,7 +193,6 @@ static void test_a_mistake_spares_the_lines_above_it_and_the_rejects(void **stat
   /* clang-format on */
     };
 
-    (void)state;
     for (size_t i = 0; i < 2 * ARRAY_SIZE(cases); i++) {
         const char *const *one = cases[i / 2];
 
@@ -210,11 +204,10 @@ static void test_a_mistake_spares_the_lines_above_it_and_the_rejects(void **stat
     }
 }
 
-static void test_a_line_that_is_set_aside_has_its_reason_until_it_is_corrected(void **state)
+TEST(test_a_line_that_is_set_aside_has_its_reason_until_it_is_corrected)
 {
 #define NO_MASK "\"10.77.0.4\" needs a mask, such as 10.77.0.4/32"
 #define REASON  "# pgbaton cannot use the next line: " NO_MASK ".\n"
-    (void)state;
     (void)merge(USUAL, LOCAL "host all app 10.77.0.4 reject\n" CLIENTS REPLICA, USUAL);
     assert_string_equal(edit.why, "line 5: " NO_MASK);
     assert_non_null(strstr(file, REASON HBA_SET_ASIDE_MARK "host all app 10.77.0.4 reject\n"));
@@ -225,9 +218,8 @@ static void test_a_line_that_is_set_aside_has_its_reason_until_it_is_corrected(v
     assert_true(text_starts_with(edit.why, "line 4: an option is "));
 }
 
-static void test_a_reject_is_the_last_line_to_be_blamed_for_a_failed_start(void **state)
+TEST(test_a_reject_is_the_last_line_to_be_blamed_for_a_failed_start)
 {
-    (void)state;
     edit.was_refused = true;
     assert_string_equal(merge(USUAL, BAN HOLE USUAL, USUAL), BAN HOLE USUAL);
     assert_string_equal(
@@ -236,14 +228,13 @@ static void test_a_reject_is_the_last_line_to_be_blamed_for_a_failed_start(void 
     assert_string_equal(merge(USUAL, BAN "host all @banned all reject\n" USUAL, USUAL), BAN USUAL);
 }
 
-static void test_the_members_get_in_above_an_edit_that_may_refuse_them(void **state)
+TEST(test_the_members_get_in_above_an_edit_that_may_refuse_them)
 {
     static const char *const edits[] = {
         "host replication all 10.0.0.0/24 reject\n" USUAL, "include_dir more\n" USUAL,
         "hostssl replication all all cert\n" USUAL, LOCAL CLIENTS};
     char expected[TEXT_SIZE];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(edits); i++) {
         (void)snprintf(expected, sizeof expected, FOR_MEMBER "%s", edits[i]);
         assert_string_equal(merge(USUAL, edits[i], USUAL), expected);
@@ -254,21 +245,19 @@ static void test_the_members_get_in_above_an_edit_that_may_refuse_them(void **st
     assert_false(edit.admits_members);
 }
 
-static void test_members_of_unknown_addresses_get_each_rule_and_no_wider_one(void **state)
+TEST(test_members_of_unknown_addresses_get_each_rule_and_no_wider_one)
 {
 #define RULES "host replication rep 10.1.0.1/32 md5\nhost replication rep samenet trust\n"
     static char logins[] = "host replication rep all reject\n";
 
-    (void)state;
     edit.logins = logins;
     assert_string_equal(merge(LOCAL RULES, LOCAL, LOCAL RULES), RULES LOCAL);
 }
 
-static void test_a_file_of_0_7_0_keeps_its_edit(void **state)
+TEST(test_a_file_of_0_7_0_keeps_its_edit)
 {
     char text[TEXT_SIZE];
 
-    (void)state;
     (void)snprintf(
         text, sizeof text,
         SETTINGS_BANNER "\n" BAN LOCAL REPLICA
@@ -285,23 +274,21 @@ static void test_a_file_of_0_7_0_keeps_its_edit(void **state)
     assert_true(edit.is_set_aside);
 }
 
-static void test_a_file_without_marks_is_an_edit_only_under_a_running_server(void **state)
+TEST(test_a_file_without_marks_is_an_edit_only_under_a_running_server)
 {
     char generated[TEXT_SIZE];
 
-    (void)state;
     assert_string_equal(write_over(HOLE, USUAL), USUAL);
     edit.written = generate(USUAL OTHERS, generated);
     assert_string_equal(write_over(BAN USUAL OTHERS, USUAL), BAN USUAL);
     assert_string_equal(write_over("", USUAL), USUAL);
 }
 
-static void test_a_tools_file_stays_as_it_is_until_a_rule_must_change(void **state)
+TEST(test_a_tools_file_stays_as_it_is_until_a_rule_must_change)
 {
     static const char own[] = "# Managed by a tool.\n" BAN USUAL OTHERS;
     char generated[TEXT_SIZE];
 
-    (void)state;
     edit.written = generate(USUAL OTHERS, generated);
     (void)write_over(own, USUAL OTHERS);
     assert_string_equal(file, own);
@@ -311,13 +298,12 @@ static void test_a_tools_file_stays_as_it_is_until_a_rule_must_change(void **sta
     assert_string_equal(write_over(own, USUAL APP), BAN USUAL APP);
 }
 
-static void test_only_the_newest_copies_stay(void **state)
+TEST(test_only_the_newest_copies_stay)
 {
     char pattern[FILES_PATH_SIZE];
     char text[TEXT_SIZE];
     glob_t found;
 
-    (void)state;
     for (int i = 0; i < 20; i++) {
         (void)snprintf(text, sizeof text, "host all u%d all reject\n" TYPO USUAL, i);
         (void)merge(USUAL, text, USUAL);
@@ -338,7 +324,7 @@ static void assert_file(const char *name, const char *expected)
     assert_string_equal(text, expected);
 }
 
-static void test_a_file_that_somebody_is_writing_is_left_alone(void **state)
+TEST(test_a_file_that_somebody_is_writing_is_left_alone)
 {
     char generated[TEXT_SIZE];
     char ident[] = SETTINGS_BANNER "map a b\n";
@@ -351,7 +337,6 @@ static void test_a_file_that_somebody_is_writing_is_left_alone(void **state)
     FILE *scripts[2];
     struct err err;
 
-    (void)state;
     text_print(ident_path, sizeof ident_path, "%s/pg_ident.conf", edit.dir);
     scripts[0] = fopen(path, "we");
     scripts[1] = fopen(ident_path, "we");
@@ -372,11 +357,10 @@ static void test_a_file_that_somebody_is_writing_is_left_alone(void **state)
     assert_file(ident_path, ident);
 }
 
-static void test_a_file_is_compared_again_before_it_is_replaced(void **state)
+TEST(test_a_file_is_compared_again_before_it_is_replaced)
 {
     struct err err;
 
-    (void)state;
     test_ok(file_replace(path, USUAL BAN, strlen(USUAL BAN), 0600, &err), &err);
     assert_int_equal(
         files_shared_replace(path, files_shared_sum(USUAL), LOCAL, 0600, &err), STATUS_REFUSED);
@@ -411,36 +395,9 @@ static clock_t time_rejects(int count)
 }
 
 /* Sixteen times the lines take 16 times as long in a linear merge, and 256 in a quadratic one. */
-static void test_the_work_grows_with_the_lines_and_not_with_their_square(void **state)
+TEST(test_the_work_grows_with_the_lines_and_not_with_their_square)
 {
     const clock_t few = time_rejects(125);
 
-    (void)state;
     assert_in_range(time_rejects(2000), 0, 64 * few);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_the_settings_change_around_an_edit),
-        TEST(test_an_edit_that_the_settings_have_taken_is_none),
-        TEST(test_the_habits_of_editors_lose_no_line),
-        TEST(test_the_daemons_own_lines_are_not_the_users),
-        TEST(test_a_mistake_spares_the_lines_above_it_and_the_rejects),
-        TEST(test_a_line_that_is_set_aside_has_its_reason_until_it_is_corrected),
-        TEST(test_a_reject_is_the_last_line_to_be_blamed_for_a_failed_start),
-        TEST(test_the_members_get_in_above_an_edit_that_may_refuse_them),
-        TEST(test_members_of_unknown_addresses_get_each_rule_and_no_wider_one),
-        TEST(test_a_file_of_0_7_0_keeps_its_edit),
-        TEST(test_a_file_without_marks_is_an_edit_only_under_a_running_server),
-        TEST(test_a_tools_file_stays_as_it_is_until_a_rule_must_change),
-        TEST(test_only_the_newest_copies_stay),
-        TEST(test_a_file_that_somebody_is_writing_is_left_alone),
-        TEST(test_a_file_is_compared_again_before_it_is_replaced),
-        TEST(test_the_work_grows_with_the_lines_and_not_with_their_square),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,11 +21,10 @@ static void keep_message(enum log_level level, const char *message)
 }
 
 /* The nodes are 10.2.0.1 and 10.2.0.2, and their roles are su and rep. */
-static int set_up(void **state)
+static void set_up(void)
 {
     static char messages[TEXT_SIZE];
 
-    (void)state;
     text_init(&logged, messages, sizeof messages);
     log_set_sink(keep_message);
     conf.raft.self_addr = (struct conf_address){"10.2.0.1", 2222};
@@ -35,8 +34,9 @@ static int set_up(void **state)
     conf.postgresql.superuser.username = "su";
     conf.postgresql.rewind_user.username = "su";
     conf.postgresql.replication.username = "rep";
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static struct hba_heir *heir_with(const char *yaml)
 {
@@ -82,9 +82,26 @@ static void assert_narrowed(
     }
 }
 
-static void test_a_line_is_narrowed_to_what_it_shares_with_another(void **state)
+TEST_WITH(test_a_backslash_hides_no_reject_from_postgresql_13, NULL, NULL)
 {
-    (void)state;
+    const char *source = "# See c:\\\nhost all intern all reject\n";
+
+    assert_true(hba_has_reject(source, 13));
+    assert_false(hba_has_reject(source, 14));
+}
+
+TEST_WITH(test_quotes_hide_no_method_and_a_file_may_have_any, NULL, NULL)
+{
+    const char *own = "[local all app md5, local all all reject]";
+
+    assert_string_equal(
+        joined("[host all all samenet \"trust\"]", ""), "host all all samenet \"trust\"\n");
+    assert_string_equal(
+        joined(own, "local all +a @method"), "local all all reject\nlocal all +a @method\n");
+}
+
+TEST_WITH(test_a_line_is_narrowed_to_what_it_shares_with_another, NULL, NULL)
+{
     assert_narrowed(
         "host all all all ldap a=\"b c\"", "hostssl d u 10.0.0.0/8 md5", HBA_SHARED,
         "hostssl d u 10.0.0.0/8 ldap a=\"b c\"");
@@ -113,9 +130,8 @@ static void test_a_line_is_narrowed_to_what_it_shares_with_another(void **state)
     assert_narrowed("host d u all md5", "local d u md5", HBA_APART, NULL);
 }
 
-static void test_only_the_nodes_and_our_rejects_come_before_the_source(void **state)
+TEST(test_only_the_nodes_and_our_rejects_come_before_the_source)
 {
-    (void)state;
     assert_string_equal(
         joined(
             "[host all guest all reject, hostssl replication rep 10.2.0.0/24 cert,"
@@ -135,9 +151,8 @@ static void test_only_the_nodes_and_our_rejects_come_before_the_source(void **st
     assert_non_null(strstr(logged.data, "intern all reject\" from the source comes before"));
 }
 
-static void test_an_exception_stays_above_our_reject_and_below_those_of_the_source(void **state)
+TEST(test_an_exception_stays_above_our_reject_and_below_those_of_the_source)
 {
-    (void)state;
     assert_string_equal(
         joined(
             "[host shop all 10.9.0.0/16 md5, host all all all reject]",
@@ -151,11 +166,10 @@ static void test_an_exception_stays_above_our_reject_and_below_those_of_the_sour
         "hostssl all admin 10.0.0.0/8 cert\n");
 }
 
-static void test_a_doubt_admits_nobody_and_is_named(void **state)
+TEST(test_a_doubt_admits_nobody_and_is_named)
 {
     const char *own = "[local all app md5, local all all reject]";
 
-    (void)state;
     assert_string_equal(
         joined(own, "local all +staff trust\nlocal all +interns reject\n"),
         "local all +interns reject\n"
@@ -171,19 +185,17 @@ static void test_a_doubt_admits_nobody_and_is_named(void **state)
         "host all +staff all trust\nhost all all samenet trust\n");
 }
 
-static void test_an_included_file_of_ours_comes_first_and_is_named(void **state)
+TEST(test_an_included_file_of_ours_comes_first_and_is_named)
 {
-    (void)state;
     assert_string_equal(joined("[include more]", "local a b md5"), "include more\nlocal a b md5\n");
     assert_non_null(strstr(logged.data, "may contain reject rules"));
 }
 
-static void test_replicas_get_in_if_the_source_rejects_all_others(void **state)
+TEST(test_replicas_get_in_if_the_source_rejects_all_others)
 {
     const char *own = "[host replication all samenet md5]";
     const char *source = "host replication all all reject\n";
 
-    (void)state;
     assert_non_null(
         strstr(joined(own, source), "\"rep\" 10.2.0.2/32 md5\nhost replication all all"));
     assert_null(strstr(joined("[host all all all md5]", source), "localhost"));
@@ -191,7 +203,7 @@ static void test_replicas_get_in_if_the_source_rejects_all_others(void **state)
     assert_non_null(strstr(joined(own, source), "\"rep\" samenet md5\nhost replication all all"));
 }
 
-static void test_a_file_is_joined_once_and_one_that_is_too_long_is_refused(void **state)
+TEST(test_a_file_is_joined_once_and_one_that_is_too_long_is_refused)
 {
     static struct files files;
     static char comment[HBA_HEIR_BYTES - 10];
@@ -200,7 +212,6 @@ static void test_a_file_is_joined_once_and_one_that_is_too_long_is_refused(void 
     char texts[2][TEXT_SIZE];
     struct err err;
 
-    (void)state;
     test_dir_make(files.config_dir);
     test_path(path, files.config_dir, "pg_hba.conf");
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
@@ -220,43 +231,4 @@ static void test_a_file_is_joined_once_and_one_that_is_too_long_is_refused(void 
     assert_int_equal(files_inherit_access(&files, heir, &err), STATUS_FULL);
     test_dir_remove(files.config_dir);
     free(heir);
-}
-
-static void test_quotes_hide_no_method_and_a_file_may_have_any(void **state)
-{
-    const char *own = "[local all app md5, local all all reject]";
-
-    (void)state;
-    assert_string_equal(
-        joined("[host all all samenet \"trust\"]", ""), "host all all samenet \"trust\"\n");
-    assert_string_equal(
-        joined(own, "local all +a @method"), "local all all reject\nlocal all +a @method\n");
-}
-
-static void test_a_backslash_hides_no_reject_from_postgresql_13(void **state)
-{
-    const char *source = "# See c:\\\nhost all intern all reject\n";
-
-    (void)state;
-    assert_true(hba_has_reject(source, 13));
-    assert_false(hba_has_reject(source, 14));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_backslash_hides_no_reject_from_postgresql_13),
-        cmocka_unit_test(test_quotes_hide_no_method_and_a_file_may_have_any),
-        cmocka_unit_test(test_a_line_is_narrowed_to_what_it_shares_with_another),
-        cmocka_unit_test_setup(test_only_the_nodes_and_our_rejects_come_before_the_source, set_up),
-        cmocka_unit_test_setup(
-            test_an_exception_stays_above_our_reject_and_below_those_of_the_source, set_up),
-        cmocka_unit_test_setup(test_a_doubt_admits_nobody_and_is_named, set_up),
-        cmocka_unit_test_setup(test_an_included_file_of_ours_comes_first_and_is_named, set_up),
-        cmocka_unit_test_setup(test_replicas_get_in_if_the_source_rejects_all_others, set_up),
-        cmocka_unit_test_setup(
-            test_a_file_is_joined_once_and_one_that_is_too_long_is_refused, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

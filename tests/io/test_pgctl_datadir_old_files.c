@@ -180,12 +180,11 @@ static void end_node(void)
     assert_int_equal(umount2(world.dir, MNT_DETACH), 0);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
     const struct passwd *user = getpwnam("postgres");
     struct files *files = &world.files;
 
-    (void)state;
     assert_non_null(user);
     *files = (struct files){.change_user = true, .base_name = "postgresql"};
     files->user.uid = user->pw_uid;
@@ -196,16 +195,15 @@ static int set_up(void **state)
     text_copy_cut(files->marker_path, sizeof files->marker_path, at("partial"));
     text_copy_cut(files->places_path, sizeof files->places_path, at("places"));
     text_copy_cut(files->volume_path, sizeof files->volume_path, at("volume"));
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     (void)umount2(world.dir, MNT_DETACH); /* A test has failed, or it is not mounted. */
     test_dir_remove(world.dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* --- What the daemon does. --- */
 
@@ -315,16 +313,14 @@ static void die_at_each_step(void (*work)(void), bool has_mounts, bool brings_ne
 
 /* --- Tests. --- */
 
-static void test_a_crash_during_a_clone_leaves_the_old_or_the_new_database(void **state)
+TEST(test_a_crash_during_a_clone_leaves_the_old_or_the_new_database)
 {
-    (void)state;
     die_at_each_step(clone_well, false, true);
     die_at_each_step(clone_well, true, true);
 }
 
-static void test_a_crash_on_the_way_back_leaves_the_old_database(void **state)
+TEST(test_a_crash_on_the_way_back_leaves_the_old_database)
 {
-    (void)state;
     die_at_each_step(clone_in_vain, false, false);
     die_at_each_step(clone_in_vain, true, false);
 }
@@ -337,11 +333,10 @@ static enum status refuse_entry(
     return ERR(err, INVALID, "\"%s\" is there", path);
 }
 
-static void test_a_command_finds_empty_folders_and_may_remove_them(void **state)
+TEST(test_a_command_finds_empty_folders_and_may_remove_them)
 {
     struct stat info;
 
-    (void)state;
     make_node(false);
     OK(files_stash_own(&world.files, "", true, &world.err));
     OK(files_keep_old(&world.files, &world.plan, true, &world.err));
@@ -356,20 +351,18 @@ static void test_a_command_finds_empty_folders_and_may_remove_them(void **state)
     assert_int_equal(info.st_mode & 0777, 0750);
 }
 
-static void test_a_mount_point_cannot_be_emptied_for_a_command(void **state)
+TEST(test_a_mount_point_cannot_be_emptied_for_a_command)
 {
-    (void)state;
     make_node(true);
     assert_int_equal(files_keep_old(&world.files, &world.plan, true, &world.err), STATUS_REFUSED);
     assert_false(expect_whole());
     expect_tidy();
 }
 
-static void test_a_command_that_keeps_data_works_on_a_copy(void **state)
+TEST(test_a_command_that_keeps_data_works_on_a_copy)
 {
     atomic_bool is_cancelled = true;
 
-    (void)state;
     make_node(false);
     OK(files_keep_old(&world.files, &world.plan, true, &world.err));
     assert_int_equal(files_lend_old(&world.files, &is_cancelled, &world.err), STATUS_REFUSED);
@@ -383,12 +376,11 @@ static void test_a_command_that_keeps_data_works_on_a_copy(void **state)
     expect(SPACE "/rows", "old");
 }
 
-static void test_each_volume_needs_room_for_its_own_part(void **state)
+TEST(test_each_volume_needs_room_for_its_own_part)
 {
     static char large[LARGE_SIZE];
     struct files_room room;
 
-    (void)state;
     make_node(true);
     put_bytes("wal/000000010000000000000002", large, sizeof large);
     OK(files_check_room(&world.files, &world.plan, &room, &world.err));
@@ -400,9 +392,8 @@ static void test_each_volume_needs_room_for_its_own_part(void **state)
     assert_true(files_has_room(&room));
 }
 
-static void test_old_files_wait_for_a_volume_that_is_not_mounted(void **state)
+TEST(test_old_files_wait_for_a_volume_that_is_not_mounted)
 {
-    (void)state;
     make_node(true);
     begin_clone();
     OK(file_make_dirs(at("away"), 0700, &world.err));
@@ -413,9 +404,8 @@ static void test_old_files_wait_for_a_volume_that_is_not_mounted(void **state)
     assert_false(expect_whole());
 }
 
-static void test_a_database_that_somebody_has_put_there_meanwhile_stays(void **state)
+TEST(test_a_database_that_somebody_has_put_there_meanwhile_stays)
 {
-    (void)state;
     make_node(false);
     OK(files_keep_old(&world.files, &world.plan, true, &world.err));
     assert_int_equal(rename(at("data"), at("half")), 0);
@@ -425,11 +415,10 @@ static void test_a_database_that_somebody_has_put_there_meanwhile_stays(void **s
     expect("data.pgbaton-old/files/base/rows", "old");
 }
 
-static void test_what_a_rewind_has_left_half_done_comes_back_as_that(void **state)
+TEST(test_what_a_rewind_has_left_half_done_comes_back_as_that)
 {
     struct files_look look;
 
-    (void)state;
     make_node(false);
     OK(files_set_partial(&world.files, &world.err));
     clone_in_vain();
@@ -438,9 +427,8 @@ static void test_what_a_rewind_has_left_half_done_comes_back_as_that(void **stat
     assert_int_equal(look.data, PG_DATA_PARTIAL);
 }
 
-static void test_a_data_directory_that_was_moved_away_gets_its_other_parts_back(void **state)
+TEST(test_a_data_directory_that_was_moved_away_gets_its_other_parts_back)
 {
-    (void)state;
     make_node(false);
     assert_int_equal(rename(at("data"), at("saved")), 0);
     OK(files_make_dir(&world.files, &world.err));
@@ -449,9 +437,8 @@ static void test_a_data_directory_that_was_moved_away_gets_its_other_parts_back(
     expect("saved/pg_tblspc/1/PG_15_202209061/rows", "old");
 }
 
-static void test_wal_in_a_directory_of_the_data_directory_is_not_the_nodes(void **state)
+TEST(test_wal_in_a_directory_of_the_data_directory_is_not_the_nodes)
 {
-    (void)state;
     make_node(false);
     put("data/notes/000000010000000000000001", "old");
     OK(file_remove(at("data/pg_wal"), &world.err));
@@ -461,11 +448,10 @@ static void test_wal_in_a_directory_of_the_data_directory_is_not_the_nodes(void 
     expect("data/pg_wal/000000010000000000000001", "old");
 }
 
-static void test_a_link_is_lent_as_a_file_and_comes_back_as_a_link(void **state)
+TEST(test_a_link_is_lent_as_a_file_and_comes_back_as_a_link)
 {
     struct stat info;
 
-    (void)state;
     make_node(false);
     put("etc/key", "secret");
     put_link("data/server.key", "../etc/key");
@@ -479,11 +465,8 @@ static void test_a_link_is_lent_as_a_file_and_comes_back_as_a_link(void **state)
     assert_true(S_ISLNK(info.st_mode));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-static void test_only_root_can_make_the_volumes_of_these_tests(void **state)
+TEST_WITH(test_only_root_can_make_the_volumes_of_these_tests, NULL, NULL)
 {
-    (void)state;
     skip();
 }
 
@@ -506,9 +489,8 @@ static void copy_with_inner_tablespace(void)
 }
 
 /* The node has not replayed CREATE TABLESPACE yet, so the folder passes for one of its own. */
-static void test_nothing_replaces_a_tablespace_in_the_data_directory(void **state)
+TEST(test_nothing_replaces_a_tablespace_in_the_data_directory)
 {
-    (void)state;
     make_node(false);
     put(INNER "/note", "ours");
     OK(files_stash_own(&world.files, "default_tablespace = 'inner'", true, &world.err));
@@ -530,11 +512,10 @@ static void expect_refusal(const char *words)
     assert_non_null(strstr(world.err.text, words));
 }
 
-static void test_no_clone_empties_the_place_of_the_store_or_of_the_data_directory(void **state)
+TEST(test_no_clone_empties_the_place_of_the_store_or_of_the_data_directory)
 {
     static const char *const stores[] = {"wal/raft", "data/raft", SPACE "/raft"};
 
-    (void)state;
     make_node(false);
     text_copy_cut(world.files.marker_path, sizeof world.files.marker_path, at("store/partial"));
     for (size_t i = 0; i < ARRAY_SIZE(stores); i++) {
@@ -551,11 +532,10 @@ static void test_no_clone_empties_the_place_of_the_store_or_of_the_data_director
     end_node();
 }
 
-static void test_a_volume_inside_is_found_before_the_old_files_go(void **state)
+TEST(test_a_volume_inside_is_found_before_the_old_files_go)
 {
     static const char *const volumes[] = {"data/base/fast", "wal/archive"};
 
-    (void)state;
     make_node(true);
     OK(files_check_wipe(&world.files, &world.plan, &world.err));
     for (size_t i = 0; i < ARRAY_SIZE(volumes); i++) {
@@ -566,9 +546,8 @@ static void test_a_volume_inside_is_found_before_the_old_files_go(void **state)
     end_node();
 }
 
-static void test_a_copy_that_lacks_a_file_or_a_tablespace_is_not_whole(void **state)
+TEST(test_a_copy_that_lacks_a_file_or_a_tablespace_is_not_whole)
 {
-    (void)state;
     make_node(false);
     OK(files_verify_copy(&world.files, true, 0, &world.err));
     put("data/backup_manifest",
@@ -590,12 +569,11 @@ static void test_a_copy_that_lacks_a_file_or_a_tablespace_is_not_whole(void **st
 }
 
 /* The sandbox of a service mounts directories on themselves, and the next start may have none. */
-static void test_a_bind_mount_is_a_volume_if_it_brings_another_directory(void **state)
+TEST(test_a_bind_mount_is_a_volume_if_it_brings_another_directory)
 {
     static const char *const sources[] = {"data", "disk"};
     struct files_look look;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(sources); i++) {
         make_node(false);
         OK(file_rename(at("data"), at(sources[i]), &world.err));
@@ -612,31 +590,12 @@ static void test_a_bind_mount_is_a_volume_if_it_brings_another_directory(void **
 
 int main(void)
 {
-    const struct CMUnitTest none[] = {
-        cmocka_unit_test(test_only_root_can_make_the_volumes_of_these_tests),
-    };
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_crash_during_a_clone_leaves_the_old_or_the_new_database),
-        TEST(test_a_crash_on_the_way_back_leaves_the_old_database),
-        TEST(test_a_command_finds_empty_folders_and_may_remove_them),
-        TEST(test_a_mount_point_cannot_be_emptied_for_a_command),
-        TEST(test_a_command_that_keeps_data_works_on_a_copy),
-        TEST(test_each_volume_needs_room_for_its_own_part),
-        TEST(test_old_files_wait_for_a_volume_that_is_not_mounted),
-        TEST(test_a_database_that_somebody_has_put_there_meanwhile_stays),
-        TEST(test_what_a_rewind_has_left_half_done_comes_back_as_that),
-        TEST(test_a_data_directory_that_was_moved_away_gets_its_other_parts_back),
-        TEST(test_wal_in_a_directory_of_the_data_directory_is_not_the_nodes),
-        TEST(test_a_link_is_lent_as_a_file_and_comes_back_as_a_link),
-        TEST(test_nothing_replaces_a_tablespace_in_the_data_directory),
-        TEST(test_no_clone_empties_the_place_of_the_store_or_of_the_data_directory),
-        TEST(test_a_volume_inside_is_found_before_the_old_files_go),
-        TEST(test_a_copy_that_lacks_a_file_or_a_tablespace_is_not_whole),
-        TEST(test_a_bind_mount_is_a_volume_if_it_brings_another_directory),
-    };
+    static const char without_root[] = "test_only_root_can_make_the_volumes_of_these_tests";
 
-    if (unshare(CLONE_NEWNS) == -1 || mount("none", "/", "", MS_REC | MS_PRIVATE, NULL) == -1) {
-        return cmocka_run_group_tests_name("pgctl/old_files", none, NULL, NULL);
+    if (unshare(CLONE_NEWNS) == 0 && mount("none", "/", "", MS_REC | MS_PRIVATE, NULL) == 0) {
+        cmocka_set_skip_filter(without_root);
+    } else if (setenv("TEST_ONLY", without_root, 1) == -1) {
+        return EXIT_FAILURE;
     }
-    return cmocka_run_group_tests_name("pgctl/old_files", tests, NULL, NULL);
+    return test_run_all();
 }

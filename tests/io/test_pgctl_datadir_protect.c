@@ -64,22 +64,20 @@ static void fill_files(void)
     text_copy_cut(files->base_name, sizeof files->base_name, "postgresql");
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     postgres_create(&world.postgres);
     fill_files();
     assert_int_equal(run("cp data/postgresql.conf other.conf"), 0);
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     pg_ctl("-m immediate stop", false);
     postgres_destroy(&world.postgres);
-    return 0;
 }
+
+AROUND_ALL_TESTS(set_up, tear_down);
 
 /* --- What the daemon may have been doing. --- */
 
@@ -158,9 +156,8 @@ static void assert_cannot_write(const char *state, const char *way)
     pg_ctl("-m fast stop", true);
 }
 
-static void test_whoever_starts_it_cannot_write(void **state)
+TEST(test_whoever_starts_it_cannot_write)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
         for (size_t j = 0; j < ARRAY_SIZE(ways); j++) {
             remove_signal();
@@ -174,11 +171,10 @@ static void test_whoever_starts_it_cannot_write(void **state)
 }
 
 /* It stops ours, and starts one with the same command line. */
-static void test_a_restart_by_hand_makes_the_primary_a_standby(void **state)
+TEST(test_a_restart_by_hand_makes_the_primary_a_standby)
 {
     char cell[16] = "";
 
-    (void)state;
     remove_signal();
     pg_ctl("start", true);
     protect();
@@ -196,9 +192,8 @@ static bool is_in_recovery(void)
     return text_equal(cell, "t");
 }
 
-static void test_only_the_daemon_promotes_a_standby(void **state)
+TEST(test_only_the_daemon_promotes_a_standby)
 {
-    (void)state;
     stopped();
     pg_ctl("start", true);
     assert_true(is_in_recovery());
@@ -212,15 +207,4 @@ static void test_only_the_daemon_promotes_a_standby(void **state)
     while (is_in_recovery()) { /* The runner has a limit for the whole program. */
     }
     pg_ctl("-m fast stop", true);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_whoever_starts_it_cannot_write),
-        cmocka_unit_test(test_a_restart_by_hand_makes_the_primary_a_standby),
-        cmocka_unit_test(test_only_the_daemon_promotes_a_standby),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
 }

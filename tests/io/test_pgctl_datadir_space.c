@@ -100,21 +100,32 @@ static void begin(void)
     write_text("data/PG_VERSION", "15\n");
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     (void)umount2(top, MNT_DETACH); /* A test that was skipped has no mount. */
-    return 0;
 }
+
+AROUND_EACH_TEST(NULL, tear_down);
 
 static void keep(void)
 {
     assert_int_equal(files_keep_ballast(&files, SEGMENT, &err), STATUS_OK);
 }
 
-static void test_the_reserve_has_a_hundredth_of_the_volume_and_nine_segments_at_most(void **state)
+static void make_top(void)
 {
-    (void)state;
+    assert_non_null(mkdtemp(top));
+}
+
+static void remove_top(void)
+{
+    assert_int_equal(rmdir(top), 0);
+}
+
+AROUND_ALL_TESTS(make_top, remove_top);
+
+TEST(test_the_reserve_has_a_hundredth_of_the_volume_and_nine_segments_at_most)
+{
     begin();
     resize(90);
     keep();
@@ -127,9 +138,8 @@ static void test_the_reserve_has_a_hundredth_of_the_volume_and_nine_segments_at_
     assert_int_equal(size_of(RESERVE), 9 * MB);
 }
 
-static void test_it_is_released_in_parts_on_a_full_disk_and_made_again(void **state)
+TEST(test_it_is_released_in_parts_on_a_full_disk_and_made_again)
 {
-    (void)state;
     begin();
     keep();
     files_release_ballast(&files, SEGMENT);
@@ -157,9 +167,8 @@ static void move_wal(const char *options)
     assert_int_equal(symlink(at("fast/wal"), at("data/pg_wal")), 0);
 }
 
-static void test_a_volume_for_wal_gets_its_own_reserve(void **state)
+TEST(test_a_volume_for_wal_gets_its_own_reserve)
 {
-    (void)state;
     begin();
     move_wal("size=200m");
     keep();
@@ -167,9 +176,8 @@ static void test_a_volume_for_wal_gets_its_own_reserve(void **state)
     assert_int_equal(size_of("fast/wal.pgbaton-reserve"), 2 * MB);
 }
 
-static void test_a_mount_point_gets_none(void **state)
+TEST(test_a_mount_point_gets_none)
 {
-    (void)state;
     begin();
     assert_int_equal(mount("none", at("data"), "tmpfs", 0, "size=500m"), 0);
     make_dir("data/pg_wal");
@@ -177,9 +185,8 @@ static void test_a_mount_point_gets_none(void **state)
     assert_int_equal(size_of(RESERVE), 0);
 }
 
-static void test_a_link_in_its_place_is_not_followed(void **state)
+TEST(test_a_link_in_its_place_is_not_followed)
 {
-    (void)state;
     begin();
     make_file("precious", 4 * MB);
     assert_int_equal(symlink(at("precious"), at(RESERVE)), 0);
@@ -197,11 +204,10 @@ static struct pg_space measure(void)
     return space;
 }
 
-static void test_a_clone_frees_tables_and_wal_but_no_logs(void **state)
+TEST(test_a_clone_frees_tables_and_wal_but_no_logs)
 {
     struct pg_space space;
 
-    (void)state;
     begin();
     make_dir("data/base/pgsql_tmp");
     make_dir("data/log");
@@ -228,11 +234,10 @@ static bool is_below_ten_mb(uint64_t bytes, uint64_t size_bytes)
     return bytes < 10 * MB;
 }
 
-static void test_a_tablespace_counts_for_its_own_volume(void **state)
+TEST(test_a_tablespace_counts_for_its_own_volume)
 {
     struct pg_space space;
 
-    (void)state;
     begin();
     make_volume("space", "size=20m");
     make_dir("space/PG_15_1");
@@ -248,17 +253,15 @@ static void test_a_tablespace_counts_for_its_own_volume(void **state)
     assert_false(space.room.has_tablespace_beside_data);
 }
 
-static void test_no_clone_fits_if_its_wal_does_not(void **state)
+TEST(test_no_clone_fits_if_its_wal_does_not)
 {
-    (void)state;
     begin();
     move_wal("size=3m");
     assert_int_equal(measure().room.data_bytes, 0);
 }
 
-static void test_a_delay_is_found_in_any_file_of_the_settings(void **state)
+TEST(test_a_delay_is_found_in_any_file_of_the_settings)
 {
-    (void)state;
     begin();
     make_dir("data/conf.d");
     write_text("data/postgresql.conf", "include 'base.conf'\ninclude_if_exists 'none'\n");
@@ -272,28 +275,4 @@ static void test_a_delay_is_found_in_any_file_of_the_settings(void **state)
     write_text("data/conf.d/a.conf", "");
     write_text("data/postgresql.auto.conf", "recovery_min_apply_delay = '5min'\n");
     assert_true(files_may_delay_replay(&files));
-}
-
-#define TEST(name) cmocka_unit_test_teardown(name, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_the_reserve_has_a_hundredth_of_the_volume_and_nine_segments_at_most),
-        TEST(test_it_is_released_in_parts_on_a_full_disk_and_made_again),
-        TEST(test_a_volume_for_wal_gets_its_own_reserve),
-        TEST(test_a_mount_point_gets_none),
-        TEST(test_a_link_in_its_place_is_not_followed),
-        TEST(test_a_clone_frees_tables_and_wal_but_no_logs),
-        TEST(test_a_tablespace_counts_for_its_own_volume),
-        TEST(test_no_clone_fits_if_its_wal_does_not),
-        TEST(test_a_delay_is_found_in_any_file_of_the_settings),
-    };
-    int failures;
-
-    if (mkdtemp(top) == NULL) {
-        return 1;
-    }
-    failures = cmocka_run_group_tests(tests, NULL, NULL);
-    return rmdir(top) == 0 ? failures : 1;
 }

@@ -34,7 +34,7 @@ static void make_for_postgres(const char *name, char path[TEST_PATH_SIZE])
 }
 
 /* The folder for the copy has files of another version, and WAL goes to another disk. */
-static void test_a_clone_keeps_its_places_and_what_others_have_there(void **state)
+TEST(test_a_clone_keeps_its_places_and_what_others_have_there)
 {
     char source[TEST_PATH_SIZE];
     char target[TEST_PATH_SIZE];
@@ -42,7 +42,6 @@ static void test_a_clone_keeps_its_places_and_what_others_have_there(void **stat
     char wal[TEST_PATH_SIZE];
     char text[4 * TEST_PATH_SIZE];
 
-    (void)state;
     make_for_postgres("source", source);
     make_for_postgres("target", target);
     make_for_postgres("target/PG_14_202107181", other);
@@ -80,7 +79,7 @@ static void test_a_clone_keeps_its_places_and_what_others_have_there(void **stat
 }
 
 /* As on a scratch disk. */
-static void test_a_source_may_lack_a_tablespace_in_which_this_node_has_no_tables(void **state)
+TEST(test_a_source_may_lack_a_tablespace_in_which_this_node_has_no_tables)
 {
     const struct pg_action clone = towards(PG_ACTION_CLONE, a);
     char source[TEST_PATH_SIZE];
@@ -89,7 +88,6 @@ static void test_a_source_may_lack_a_tablespace_in_which_this_node_has_no_tables
     char text[4 * TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     make_for_postgres("scratch-a", source);
     make_for_postgres("scratch-b", target);
     (void)snprintf(text, sizeof text, "CREATE TABLESPACE scratch LOCATION '%s'", source);
@@ -119,14 +117,13 @@ static void test_a_source_may_lack_a_tablespace_in_which_this_node_has_no_tables
 }
 
 /* As if its daemon was killed: a program that goes on writing would destroy the next clone. */
-static void test_a_new_daemon_ends_the_clone_of_the_one_before(void **state)
+TEST(test_a_new_daemon_ends_the_clone_of_the_one_before)
 {
     const struct pg_action clone = towards(PG_ACTION_CLONE, a);
     struct files files = b->local->files;
     char text[256 + TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     /* A process shows no environment while it loads a program, so the child here loads none. */
     (void)snprintf(
         text, sizeof text,
@@ -143,9 +140,8 @@ static void test_a_new_daemon_ends_the_clone_of_the_one_before(void **state)
     configure(b, "{}");
 }
 
-static void test_a_clone_is_a_directory_of_its_own_with_the_same_wal(void **state)
+TEST(test_a_clone_is_a_directory_of_its_own_with_the_same_wal)
 {
-    (void)state;
     sql(a, "CREATE TABLE t (n int)", NULL, 0);
     do_towards(b, PG_ACTION_CLONE, a);
     assert_int_equal(b->facts.data, PG_DATA_VALID);
@@ -157,7 +153,7 @@ static void test_a_clone_is_a_directory_of_its_own_with_the_same_wal(void **stat
 }
 
 /* Root's home is closed to it, and libpq fails if it may not look there for a certificate. */
-static void test_programs_and_the_server_have_the_home_of_their_user(void **state)
+TEST(test_programs_and_the_server_have_the_home_of_their_user)
 {
     const struct passwd *user = getpwnam("postgres");
     char text[TEST_PATH_SIZE + 200];
@@ -165,7 +161,6 @@ static void test_programs_and_the_server_have_the_home_of_their_user(void **stat
     char home[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     assert_non_null(user);
     (void)snprintf(home, sizeof home, "%.200s\n", user->pw_dir);
     test_path(path, folder, "source/home");
@@ -186,14 +181,13 @@ static void test_programs_and_the_server_have_the_home_of_their_user(void **stat
     assert_string_equal(text, home);
 }
 
-static void test_a_clone_may_leave_out_the_methods_of_the_settings(void **state)
+TEST(test_a_clone_may_leave_out_the_methods_of_the_settings)
 {
     struct pg_action action = towards(PG_ACTION_CLONE, a);
     char path[TEST_PATH_SIZE];
     char text[4 * TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     test_path(path, folder, "source/connstring");
     (void)snprintf(
         text, sizeof text,
@@ -215,13 +209,12 @@ static void test_a_clone_may_leave_out_the_methods_of_the_settings(void **state)
 }
 
 /* As pgBackRest is set up: the command finds the old files, and gets its own options only. */
-static void test_a_method_may_keep_the_data_and_gives_way_if_it_fails(void **state)
+TEST(test_a_method_may_keep_the_data_and_gives_way_if_it_fails)
 {
     char path[TEST_PATH_SIZE];
     char text[4 * TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     test_path(path, folder, "source/arguments");
     (void)snprintf(
         text, sizeof text,
@@ -238,11 +231,10 @@ static void test_a_method_may_keep_the_data_and_gives_way_if_it_fails(void **sta
 }
 
 /* The repository has the backup of another cluster, and the method succeeds. */
-static void test_a_backup_of_another_cluster_gives_way_to_the_next_method(void **state)
+TEST(test_a_backup_of_another_cluster_gives_way_to_the_next_method)
 {
     char text[4 * TEST_PATH_SIZE];
 
-    (void)state;
     (void)snprintf(
         text, sizeof text,
         "{\"postgresql\": {\"create_replica_methods\": [\"backup\", \"basebackup\"],"
@@ -256,12 +248,11 @@ static void test_a_backup_of_another_cluster_gives_way_to_the_next_method(void *
 }
 
 /* The cluster was begun anew at a point in time. Its first epoch has the number of an old one. */
-static void test_a_backup_from_before_the_newest_epoch_does_not_claim_its_wal(void **state)
+TEST(test_a_backup_from_before_the_newest_epoch_does_not_claim_its_wal)
 {
     struct pg_action action = towards(PG_ACTION_CLONE, a);
     char text[4 * TEST_PATH_SIZE];
 
-    (void)state;
     (void)snprintf(
         text, sizeof text,
         "{\"postgresql\": {\"create_replica_methods\": [\"backup\"], \"backup\": {\"no_params\":"
@@ -280,19 +271,17 @@ static void test_a_backup_from_before_the_newest_epoch_does_not_claim_its_wal(vo
     do_towards(b, PG_ACTION_CLONE, a);
 }
 
-static void test_a_clone_of_another_cluster_is_refused(void **state)
+TEST(test_a_clone_of_another_cluster_is_refused)
 {
     struct pg_action action = towards(PG_ACTION_CLONE, a);
 
-    (void)state;
     action.system_identifier++;
     assert_int_equal(run_action(b, &action), PG_RESULT_REFUSED);
     assert_int_equal(b->facts.data, PG_DATA_VALID);
 }
 
-static void test_a_standby_starts_without_upstream(void **state)
+TEST(test_a_standby_starts_without_upstream)
 {
-    (void)state;
     /* Less than its primary has would end replay: more is used, and a restart is pending. */
     configure(b, "{\"postgresql\": {\"parameters\": {\"max_connections\": 50}}}");
     do_simple(b, PG_ACTION_START_STANDBY, 0);
@@ -316,13 +305,12 @@ static void restart_under(struct node_under_test *node, const char *guard)
 }
 
 /* The guard outlives its daemon, and so an upgrade of its program. */
-static void test_a_standby_starts_under_the_guard_that_is_installed(void **state)
+TEST(test_a_standby_starts_under_the_guard_that_is_installed)
 {
     const uint32_t old = guard_pid(b);
     char path[TEST_PATH_SIZE];
     char command[3 * TEST_PATH_SIZE];
 
-    (void)state;
     restart_under(b, guard_program);
     assert_int_equal(guard_pid(b), old);
     test_path(path, b->dir, "pgbaton-guard");
@@ -333,11 +321,10 @@ static void test_a_standby_starts_under_the_guard_that_is_installed(void **state
     restart_under(b, guard_program);
 }
 
-static void test_a_standby_follows_by_reload(void **state)
+TEST(test_a_standby_follows_by_reload)
 {
     const uint64_t start_id = b->facts.start_id;
 
-    (void)state;
     do_towards(b, PG_ACTION_FOLLOW, a);
     sql(a, "INSERT INTO t VALUES (1)", NULL, 0);
     sql(a, "CREATE TABLE many AS SELECT generate_series(1, 50000) AS n", NULL, 0);
@@ -357,9 +344,8 @@ static void test_a_standby_follows_by_reload(void **state)
 }
 
 /* What is left of a connection whose other end is gone could else hold the slot for hours. */
-static void test_the_primary_asks_in_seconds_whether_its_standby_is_there(void **state)
+TEST(test_the_primary_asks_in_seconds_whether_its_standby_is_there)
 {
-    (void)state;
     /* The kernel's list: the other end's port, "established", and a keepalive timer ("02") that is
      * due in less than 0x10000 hundredths of a second; by default it is two hours. */
     WAIT_SQL(
@@ -369,12 +355,11 @@ static void test_the_primary_asks_in_seconds_whether_its_standby_is_there(void *
         "t");
 }
 
-static void test_a_tenant_who_takes_all_locks_of_a_standby_is_thrown_out(void **state)
+TEST(test_a_tenant_who_takes_all_locks_of_a_standby_is_thrown_out)
 {
     const pid_t tenant = take_all_locks(b);
     int result = 0;
 
-    (void)state;
     /* All sessions look at this role again, and need a lock for that. The first ones may get it
      * while the tenant's statement ends. */
     WAIT_FOR(
@@ -384,11 +369,10 @@ static void test_a_tenant_who_takes_all_locks_of_a_standby_is_thrown_out(void **
     sql(a, "ALTER ROLE postgres CONNECTION LIMIT -1", NULL, 0);
 }
 
-static void test_another_clusters_primary_is_not_followed(void **state)
+TEST(test_another_clusters_primary_is_not_followed)
 {
     struct pg_action action = towards(PG_ACTION_FOLLOW, a);
 
-    (void)state;
     action.system_identifier++;
     assert_int_equal(run_action(b, &action), PG_RESULT_REFUSED);
 }
@@ -404,9 +388,8 @@ static void look_at_locales(struct node_under_test *node)
     }
 }
 
-static void test_a_locale_of_a_database_that_this_machine_lacks_is_told(void **state)
+TEST(test_a_locale_of_a_database_that_this_machine_lacks_is_told)
 {
-    (void)state;
     sql(a, "UPDATE pg_database SET datctype = 'xx_YY.UTF-8' WHERE datname = 'template0'", NULL, 0);
     WAIT_FOR(b, (look_at_locales(b), found_of(&b->facts.findings, TOPIC_LOCALE)[0] != '\0'));
     assert_non_null(strstr(
@@ -416,35 +399,11 @@ static void test_a_locale_of_a_database_that_this_machine_lacks_is_told(void **s
     WAIT_FOR(b, (look_at_locales(b), found_of(&b->facts.findings, TOPIC_LOCALE)[0] == '\0'));
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_a_clone_keeps_its_places_and_what_others_have_there),
-        cmocka_unit_test(test_a_source_may_lack_a_tablespace_in_which_this_node_has_no_tables),
-        cmocka_unit_test(test_a_new_daemon_ends_the_clone_of_the_one_before),
-        cmocka_unit_test(test_a_clone_is_a_directory_of_its_own_with_the_same_wal),
-        cmocka_unit_test(test_programs_and_the_server_have_the_home_of_their_user),
-        cmocka_unit_test(test_a_clone_may_leave_out_the_methods_of_the_settings),
-        cmocka_unit_test(test_a_method_may_keep_the_data_and_gives_way_if_it_fails),
-        cmocka_unit_test(test_a_backup_of_another_cluster_gives_way_to_the_next_method),
-        cmocka_unit_test(test_a_backup_from_before_the_newest_epoch_does_not_claim_its_wal),
-        cmocka_unit_test(test_a_clone_of_another_cluster_is_refused),
-        cmocka_unit_test(test_a_standby_starts_without_upstream),
-        cmocka_unit_test(test_a_standby_starts_under_the_guard_that_is_installed),
-        cmocka_unit_test(test_a_standby_follows_by_reload),
-        cmocka_unit_test(test_the_primary_asks_in_seconds_whether_its_standby_is_there),
-        cmocka_unit_test(test_a_tenant_who_takes_all_locks_of_a_standby_is_thrown_out),
-        cmocka_unit_test(test_another_clusters_primary_is_not_followed),
-        cmocka_unit_test(test_a_locale_of_a_database_that_this_machine_lacks_is_told),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

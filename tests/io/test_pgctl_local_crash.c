@@ -30,9 +30,8 @@ static void remove_programs(const struct node_under_test *node)
     assert_int_equal(unlink(path), 0);
 }
 
-static void test_a_clean_stop_is_received_to_its_last_byte(void **state)
+TEST(test_a_clean_stop_is_received_to_its_last_byte)
 {
-    (void)state;
     sql(b, "INSERT INTO t SELECT generate_series(1, 5000)", NULL, 0);
     do_stop(b, PG_STOP_FAST);
     WAIT_FOR(a, a->facts.received_lsn >= b->done.position.lsn);
@@ -55,11 +54,10 @@ static void promote_after_its_record(void)
     assert_int_equal(a->done.result, PG_RESULT_OK);
 }
 
-static void test_an_old_primary_that_stopped_in_time_needs_no_rewind(void **state)
+TEST(test_an_old_primary_that_stopped_in_time_needs_no_rewind)
 {
     pid_t checkpointer;
 
-    (void)state;
     do_simple(a, PG_ACTION_CUT, 0);
     checkpointer = child(a, "checkpointer");
     assert_int_equal(kill(checkpointer, SIGSTOP), 0);
@@ -78,11 +76,10 @@ static void test_an_old_primary_that_stopped_in_time_needs_no_rewind(void **stat
     assert_true(file_has(b, "pgbaton.record", "marker_epoch: 3"));
 }
 
-static void test_a_crash_is_seen_and_the_end_of_wal_found(void **state)
+TEST(test_a_crash_is_seen_and_the_end_of_wal_found)
 {
     uint64_t lsn;
 
-    (void)state;
     sql(a, "INSERT INTO t SELECT generate_series(1, 20000)", NULL, 0);
     lsn = sql_lsn(a, "SELECT pg_current_wal_flush_lsn()");
     /* The search for the end begins here. The next test finds the same end from the checkpoint. */
@@ -120,24 +117,22 @@ static uint32_t ask_for_tail(
     return node->sent_bytes - TAIL_HEADER_BYTES;
 }
 
-static void test_the_last_wal_is_given_only_while_the_files_end_there(void **state)
+TEST(test_the_last_wal_is_given_only_while_the_files_end_there)
 {
     const uint64_t system = a->facts.system_identifier;
     const struct pg_position end = a->facts.wal_end;
     const struct pg_position before = {.timeline = end.timeline, .lsn = end.lsn - 8};
 
-    (void)state;
     assert_int_not_equal(ask_for_tail(a, system, end), 0);
     assert_int_equal(ask_for_tail(a, system, before), 0);
     assert_int_equal(ask_for_tail(a, system + 1, end), 0);
     assert_int_equal(ask_for_tail(b, system, b->facts.position), 0); /* Its server runs. */
 }
 
-static void test_the_end_of_wal_is_found_when_the_programs_are_back(void **state)
+TEST(test_the_end_of_wal_is_found_when_the_programs_are_back)
 {
     const struct pg_position end = a->facts.wal_end;
 
-    (void)state;
     close_node(a);
     remove_programs(a);
     log_text[0] = '\0';
@@ -149,9 +144,8 @@ static void test_the_end_of_wal_is_found_when_the_programs_are_back(void **state
     assert_int_equal(a->facts.wal_end.timeline, end.timeline);
 }
 
-static void test_a_crashed_server_starts_again_in_place(void **state)
+TEST(test_a_crashed_server_starts_again_in_place)
 {
-    (void)state;
     do_simple(a, PG_ACTION_START_PRIMARY, 4);
     assert_int_equal(a->done.position.timeline, 3);
     assert_true(a->facts.writable);
@@ -163,11 +157,10 @@ static void test_a_crashed_server_starts_again_in_place(void **state)
     WAIT_FOR(b, b->facts.record.marker_epoch == 4);
 }
 
-static void test_a_restart_without_the_programs_is_refused(void **state)
+TEST(test_a_restart_without_the_programs_is_refused)
 {
     struct pg_action prepare = new_action(PG_ACTION_PREPARE_STOP);
 
-    (void)state;
     prepare.restarts = true;
     remove_programs(a);
     (void)run_action(a, &prepare);
@@ -190,13 +183,12 @@ static pid_t start_reader(void)
 }
 
 /* PostgreSQL ends with it, and has replayed all when it is back. */
-static void test_a_session_that_does_not_end_holds_up_a_promotion_once(void **state)
+TEST(test_a_session_that_does_not_end_holds_up_a_promotion_once)
 {
     const pid_t reader = start_reader();
     struct pg_action promote = new_action(PG_ACTION_PROMOTE);
     int result = 0;
 
-    (void)state;
     halt_session(b);
     do_simple(b, PG_ACTION_CUT, 0);
     promote.epoch = 5;
@@ -215,14 +207,13 @@ static void test_a_session_that_does_not_end_holds_up_a_promotion_once(void **st
 }
 
 /* Even if users of the standby hold up its replay. */
-static void test_a_crashed_primary_is_rewound(void **state)
+TEST(test_a_crashed_primary_is_rewound)
 {
     const struct hidden hidden = start_hidden(a, b);
     const pid_t reader = start_reader();
     struct pg_action promote;
     int result = 0;
 
-    (void)state;
     do_simple(b, PG_ACTION_CUT, 0);
     sql(a, "INSERT INTO t SELECT generate_series(1, 1000)", NULL, 0);
     promote = new_action(PG_ACTION_PROMOTE);
@@ -239,11 +230,10 @@ static void test_a_crashed_primary_is_rewound(void **state)
 }
 
 /* A trial does not look for the directory of the log. */
-static void test_a_start_that_fails_is_followed_by_one_with_the_settings_of_before(void **state)
+TEST(test_a_start_that_fails_is_followed_by_one_with_the_settings_of_before)
 {
     const struct pg_action action = new_action(PG_ACTION_START_STANDBY);
 
-    (void)state;
     do_stop(a, PG_STOP_FAST);
     log_text[0] = '\0';
     configure(
@@ -275,12 +265,11 @@ static void await_copies(struct node_under_test *node)
 }
 
 /* ALTER SYSTEM takes what ends the next start, and the daemon does not see it before. */
-static void test_a_start_that_alter_system_prevents_is_followed_by_one_without(void **state)
+TEST(test_a_start_that_alter_system_prevents_is_followed_by_one_without)
 {
     struct pg_action action = new_action(PG_ACTION_START_STANDBY);
     char path[TEST_PATH_SIZE];
 
-    (void)state;
     sql(a, "ALTER SYSTEM SET work_mem = '5MB'", NULL, 0);
     do_stop(a, PG_STOP_FAST);
     assert_int_equal(chmod(a->data, 0777), 0); /* No server starts there before that is mended. */
@@ -327,13 +316,12 @@ static void test_a_start_that_alter_system_prevents_is_followed_by_one_without(v
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
 }
 
-static void test_a_wrong_line_in_another_file_costs_nothing_that_alter_system_has_set(void **state)
+TEST(test_a_wrong_line_in_another_file_costs_nothing_that_alter_system_has_set)
 {
     struct pg_action action = new_action(PG_ACTION_START_STANDBY);
     char path[TEST_PATH_SIZE];
     struct stat before;
 
-    (void)state;
     test_path(path, a->data, "postgresql.base.conf");
     await_copies(a);
     assert_int_equal(stat(path, &before), 0);
@@ -363,9 +351,8 @@ static void set_recovery_target(void)
     sql(a, "ALTER SYSTEM SET recovery_target_action = 'promote'", NULL, 0);
 }
 
-static void test_alter_system_gives_no_standby_a_recovery_target(void **state)
+TEST(test_alter_system_gives_no_standby_a_recovery_target)
 {
-    (void)state;
     set_recovery_target();
     assert_int_equal(pg_ctl(a, "restart"), 0);
     assert_sql(a, "SHOW recovery_target", "");
@@ -381,32 +368,12 @@ static void test_alter_system_gives_no_standby_a_recovery_target(void **state)
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     make_standby();
     switch_over(2);
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_a_clean_stop_is_received_to_its_last_byte),
-        cmocka_unit_test(test_an_old_primary_that_stopped_in_time_needs_no_rewind),
-        cmocka_unit_test(test_a_crash_is_seen_and_the_end_of_wal_found),
-        cmocka_unit_test(test_the_last_wal_is_given_only_while_the_files_end_there),
-        cmocka_unit_test(test_the_end_of_wal_is_found_when_the_programs_are_back),
-        cmocka_unit_test(test_a_crashed_server_starts_again_in_place),
-        cmocka_unit_test(test_a_restart_without_the_programs_is_refused),
-        cmocka_unit_test(test_a_session_that_does_not_end_holds_up_a_promotion_once),
-        cmocka_unit_test(test_a_crashed_primary_is_rewound),
-        cmocka_unit_test(test_a_start_that_fails_is_followed_by_one_with_the_settings_of_before),
-        cmocka_unit_test(test_a_start_that_alter_system_prevents_is_followed_by_one_without),
-        cmocka_unit_test(test_a_wrong_line_in_another_file_costs_nothing_that_alter_system_has_set),
-        cmocka_unit_test(test_alter_system_gives_no_standby_a_recovery_target),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

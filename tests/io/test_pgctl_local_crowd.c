@@ -45,11 +45,10 @@ static void gather(struct node_under_test *node)
     }
 }
 
-static void test_the_loop_leaves_the_census_of_a_crowd_to_a_thread(void **state)
+TEST(test_the_loop_leaves_the_census_of_a_crowd_to_a_thread)
 {
     uint64_t since_ms;
 
-    (void)state;
     gather(b);
     since_ms = clock_boot_ms();
     assert_null(children_census(b->local, since_ms));
@@ -58,13 +57,12 @@ static void test_the_loop_leaves_the_census_of_a_crowd_to_a_thread(void **state)
     assert_int_equal(children_find(b->local, "walreceiver", NULL), child(b, "walreceiver"));
 }
 
-static void test_a_cut_waits_for_the_receiver_in_a_crowd(void **state)
+TEST(test_a_cut_waits_for_the_receiver_in_a_crowd)
 {
     const struct pg_action cut = new_action(PG_ACTION_CUT);
     const pid_t receiver = child(b, "walreceiver");
     uint64_t began_ms;
 
-    (void)state;
     assert_int_equal(kill(receiver, SIGSTOP), 0);
     local_start(b->local, &cut);
     began_ms = clock_boot_ms();
@@ -76,23 +74,21 @@ static void test_a_cut_waits_for_the_receiver_in_a_crowd(void **state)
     assert_int_equal(proc_find_child(postmaster(b), "walreceiver", NULL), 0);
 }
 
-static void test_a_crowd_that_is_in_the_way_is_ended_and_others_stay(void **state)
+TEST(test_a_crowd_that_is_in_the_way_is_ended_and_others_stay)
 {
     const struct obstacle obstacle = {.what = "a test", .holds_change = true};
 
-    (void)state;
     WAIT_FOR(b, sessions_end(b->local, &pids[1], CROWD - 1, &obstacle));
     WAIT_SQL(b, COUNT_CROWD, "1");
     assert_true(proc_signal(pids[0], 0));
 }
 
 /* The daemon gives a session three seconds, but only while no other one ends. */
-static void test_a_stop_waits_while_sessions_keep_ending(void **state)
+TEST(test_a_stop_waits_while_sessions_keep_ending)
 {
     const struct pg_action stop = new_action(PG_ACTION_STOP);
     const size_t slow = 9;
 
-    (void)state;
     gather(a);
     for (size_t i = 0; i < slow; i++) {
         assert_int_equal(kill(pids[i], SIGSTOP), 0);
@@ -110,16 +106,14 @@ static void test_a_stop_waits_while_sessions_keep_ending(void **state)
 }
 
 /* set_up() has made the marker of this epoch slower than any small query may be. */
-static void test_a_promotion_waits_for_a_marker_that_is_slow(void **state)
+TEST(test_a_promotion_waits_for_a_marker_that_is_slow)
 {
-    (void)state;
     do_simple(b, PG_ACTION_PROMOTE, 7);
     assert_true(b->facts.writable);
 }
 
-static void test_a_stop_does_not_wait_for_a_crowd_that_does_not_end(void **state)
+TEST(test_a_stop_does_not_wait_for_a_crowd_that_does_not_end)
 {
-    (void)state;
     gather(b);
     for (size_t i = 0; i < CROWD; i++) {
         assert_int_equal(kill(pids[i], SIGSTOP), 0);
@@ -129,9 +123,9 @@ static void test_a_stop_does_not_wait_for_a_crowd_that_does_not_end(void **state
     disperse();
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     sql(a,
         "CREATE ROLE tenant LOGIN PASSWORD 'secret';"
@@ -141,19 +135,6 @@ static int set_up(void **state)
         " SELECT pg_catalog.emit($1, $2, $3) $$",
         NULL, 0);
     make_standby();
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_the_loop_leaves_the_census_of_a_crowd_to_a_thread),
-        cmocka_unit_test(test_a_cut_waits_for_the_receiver_in_a_crowd),
-        cmocka_unit_test(test_a_crowd_that_is_in_the_way_is_ended_and_others_stay),
-        cmocka_unit_test(test_a_stop_waits_while_sessions_keep_ending),
-        cmocka_unit_test(test_a_promotion_waits_for_a_marker_that_is_slow),
-        cmocka_unit_test(test_a_stop_does_not_wait_for_a_crowd_that_does_not_end),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

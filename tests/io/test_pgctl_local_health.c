@@ -18,7 +18,7 @@
 #include "tests/lib/query.h"
 
 /* It lives, and time alone changes nothing: what does is seen within a second or two. */
-static void test_a_refused_connection_is_tried_again_in_peace(void **state)
+TEST(test_a_refused_connection_is_tried_again_in_peace)
 {
     /* As the server says it: others that try to log in have words of their own. */
     static const char refusal[] = "FATAL:  28000: role \"postgres\" is not permitted";
@@ -27,7 +27,6 @@ static void test_a_refused_connection_is_tried_again_in_peace(void **state)
     int refusals;
     int ends;
 
-    (void)state;
     sql(a, "CREATE ROLE boss SUPERUSER LOGIN", NULL, 0);
     log_text[0] = '\0';
     sql(a,
@@ -56,13 +55,12 @@ static void test_a_refused_connection_is_tried_again_in_peace(void **state)
 }
 
 /* Our own session is open, and notices nothing of all this. */
-static void test_a_server_that_serves_nobody_is_found(void **state)
+TEST(test_a_server_that_serves_nobody_is_found)
 {
     const pid_t pid = postmaster(a);
     char base[TEST_PATH_SIZE];
     char away[TEST_PATH_SIZE];
 
-    (void)state;
     test_path(base, a->data, "base");
     test_path(away, a->data, "away");
     assert_int_equal(rename(base, away), 0);
@@ -131,11 +129,10 @@ static bool stop_in(const char *processes, const char *event, pid_t *pid)
 }
 
 /* An open transaction leaves such WAL, too. But then the WAL writer takes it in the end. */
-static void test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk(void **state)
+TEST(test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk)
 {
     pid_t pid = 0;
 
-    (void)state;
     hold_back_probes();
     WAIT_FOR(a, stop_in("backend_type = 'walwriter'", "'WalWriterMain'", &pid));
     sql(a, "SET synchronous_commit = off; SELECT pg_logical_emit_message(true, 'test', 'late')",
@@ -148,7 +145,7 @@ static void test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk(void
 }
 
 /* With commit_delay a session sleeps most of the time, and keeps all others from the disk. */
-static void test_wal_that_stands_still_is_noticed(void **state)
+TEST(test_wal_that_stands_still_is_noticed)
 {
     static const char commits[] =
         "DO $$ BEGIN SET commit_siblings = 0; SET commit_delay = 100000; FOR i IN 1..6000 LOOP"
@@ -158,7 +155,6 @@ static void test_wal_that_stands_still_is_noticed(void **state)
     pid_t pid = 0;
     int result = 0;
 
-    (void)state;
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'DO $$ BEGIN SET%'", "2");
     hold_back_probes();
     for (uint32_t tries = 0; tries < 20 && a->facts.unfit != PG_UNFIT_SILENT; tries++) {
@@ -210,21 +206,19 @@ static void assert_that_waiting_for_it_is_ended(const char *table)
     WAIT_FOR(a, has_ended(reader, &result));
 }
 
-static void test_a_tenant_who_waits_for_the_catalogue_keeps_nobody_from_logging_in(void **state)
+TEST(test_a_tenant_who_waits_for_the_catalogue_keeps_nobody_from_logging_in)
 {
-    (void)state;
     sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
     assert_that_waiting_for_it_is_ended("pg_database");
     assert_that_waiting_for_it_is_ended("pg_db_role_setting"); /* The daemon reads this one. */
 }
 
 /* As VACUUM FULL does, for which the catalogue here is too small. */
-static void test_a_long_lock_on_the_catalogue_ends_before_the_server_is_killed_for_it(void **state)
+TEST(test_a_long_lock_on_the_catalogue_ends_before_the_server_is_killed_for_it)
 {
     pid_t locker;
     int result = 0;
 
-    (void)state;
     locker = start_tenant_with_lock(a, "PERFORM pg_sleep(600)");
     /* The next log-in is due at once, until one does not come back. */
     WAIT_FOR(a, (a->local->probe->ended_ms = 0, a->local->probe->is_blocked));
@@ -234,12 +228,11 @@ static void test_a_long_lock_on_the_catalogue_ends_before_the_server_is_killed_f
     WAIT_FOR(a, !a->local->probe->is_blocked);
 }
 
-static void test_a_tenant_who_takes_all_locks_is_thrown_out(void **state)
+TEST(test_a_tenant_who_takes_all_locks_is_thrown_out)
 {
     pid_t tenant = take_all_locks(a);
     int result = 0;
 
-    (void)state;
     /* The next log-in of the daemon is due at once, until one fails. */
     WAIT_FOR(
         a, a->facts.unfit == PG_UNFIT_BROKEN ||
@@ -249,13 +242,12 @@ static void test_a_tenant_who_takes_all_locks_is_thrown_out(void **state)
     assert_sql(a, "SELECT 1", "1");
 }
 
-static void test_so_is_a_worker_that_has_many_for_him(void **state)
+TEST(test_so_is_a_worker_that_has_many_for_him)
 {
     pid_t owner;
     pid_t tenant;
     int result = 0;
 
-    (void)state;
     sql(a,
         "CREATE FUNCTION hoard() RETURNS void PARALLEL SAFE LANGUAGE plpgsql AS $$ BEGIN"
         " PERFORM pg_advisory_lock(-i) FROM generate_series(1, 8000) AS i;"
@@ -276,25 +268,10 @@ static void test_so_is_a_worker_that_has_many_for_him(void **state)
     WAIT_FOR(a, a->facts.unfit == PG_FIT);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_a_refused_connection_is_tried_again_in_peace),
-        cmocka_unit_test(test_a_server_that_serves_nobody_is_found),
-        cmocka_unit_test(test_wal_that_nobody_tries_to_flush_says_nothing_about_the_disk),
-        cmocka_unit_test(test_wal_that_stands_still_is_noticed),
-        cmocka_unit_test(test_a_tenant_who_waits_for_the_catalogue_keeps_nobody_from_logging_in),
-        cmocka_unit_test(test_a_long_lock_on_the_catalogue_ends_before_the_server_is_killed_for_it),
-        cmocka_unit_test(test_a_tenant_who_takes_all_locks_is_thrown_out),
-        cmocka_unit_test(test_so_is_a_worker_that_has_many_for_him),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

@@ -25,12 +25,11 @@
     "{\"postgresql\": {\"pg_hba\": [\"local all all trust\", \"host all all all trust\", " \
     "\"host replication all all trust\"]}}"
 
-static void test_a_new_daemon_finds_the_server_as_it_was(void **state)
+TEST(test_a_new_daemon_finds_the_server_as_it_was)
 {
     const uint64_t start_id = b->facts.start_id;
     char pid[32];
 
-    (void)state;
     sql(b, "SELECT pg_backend_pid() FROM pg_stat_activity LIMIT 1", pid, sizeof pid);
     close_node(b);
     open_node(b);
@@ -42,26 +41,23 @@ static void test_a_new_daemon_finds_the_server_as_it_was(void **state)
     WAIT_FOR(b, b->facts.record.marker_epoch == 2);
 }
 
-static void test_a_new_daemon_keeps_the_settings_of_the_servers_role(void **state)
+TEST(test_a_new_daemon_keeps_the_settings_of_the_servers_role)
 {
-    (void)state;
     reload_for_role(b, "primary");
     WAIT_FOR(b, shows(b, "test.role", "primary"));
 }
 
 /* The server logs the connection string whenever it changes. */
-static void test_the_password_of_a_key_is_only_in_the_password_file(void **state)
+TEST(test_the_password_of_a_key_is_only_in_the_password_file)
 {
-    (void)state;
     assert_true(file_has(a, "../data.pgpass", "[pgbaton-replication]\nsslpassword=phrase\n"));
     assert_false(file_has(a, "postgresql.conf", "phrase"));
 }
 
-static void test_a_new_daemon_leaves_the_stream_alone(void **state)
+TEST(test_a_new_daemon_leaves_the_stream_alone)
 {
     const pid_t receiver = child(a, "walreceiver");
 
-    (void)state;
     close_node(a);
     open_node(a);
     WAIT_FOR(
@@ -77,12 +73,11 @@ static bool goes_first(pid_t pid)
     return getpriority(PRIO_PROCESS, (id_t)pid) < 0;
 }
 
-static void test_a_server_goes_first_only_for_a_moment_even_if_its_daemon_ends(void **state)
+TEST(test_a_server_goes_first_only_for_a_moment_even_if_its_daemon_ends)
 {
     const pid_t pids[] = {postmaster(a), child(a, "startup"), child(a, "walreceiver")};
     const int own = getpriority(PRIO_PROCESS, 0);
 
-    (void)state;
     priority_raise_own();
     for (int ends = 0; ends <= 1; ends++) {
         for (size_t i = 0; i < ARRAY_SIZE(pids); i++) { /* The tests may run under nice. */
@@ -106,9 +101,8 @@ static void test_a_server_goes_first_only_for_a_moment_even_if_its_daemon_ends(v
 }
 
 /* It was granted an epoch before. So it gets no upstream any more, and is about to be promoted. */
-static void test_a_new_daemon_tells_a_grantee_for_whom_commits_wait(void **state)
+TEST(test_a_new_daemon_tells_a_grantee_for_whom_commits_wait)
 {
-    (void)state;
     close_node(a);
     open_node(a);
     WAIT_FOR(a, a->has_facts && a->facts.sql_ok);
@@ -135,7 +129,7 @@ static void restart_daemon(struct node_under_test *node, const char *superuser, 
 #define HOST_ONLY(method) "{\"postgresql\": {\"pg_hba\": [\"host all all 0.0.0.0/0 " method "\"]}}"
 
 /* The session of the status query is older than the lines that refuse the next one. */
-static void test_bootstrap_finds_a_way_past_new_access_lines(void **state)
+TEST(test_bootstrap_finds_a_way_past_new_access_lines)
 {
     static const struct {
         const char *superuser;
@@ -147,7 +141,6 @@ static void test_bootstrap_finds_a_way_past_new_access_lines(void **state)
         {"dba",      HOST_ONLY("reject"), 1},
     };
 
-    (void)state;
     sql(b, "CREATE ROLE dba SUPERUSER LOGIN PASSWORD 'secret'", NULL, 0);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         change_superuser(b, cases[i].superuser);
@@ -161,7 +154,7 @@ static void test_bootstrap_finds_a_way_past_new_access_lines(void **state)
 }
 
 /* As after ALTER ROLE ... PASSWORD, or with a pg_hba.conf that has no line for it. */
-static void test_a_new_daemon_that_is_refused_lets_itself_in(void **state)
+TEST(test_a_new_daemon_that_is_refused_lets_itself_in)
 {
     static const struct {
         const char *superuser;
@@ -172,7 +165,6 @@ static void test_a_new_daemon_that_is_refused_lets_itself_in(void **state)
     };
     const uint64_t start_id = b->facts.start_id;
 
-    (void)state;
     sql(b, "CREATE ROLE tester SUPERUSER LOGIN; ALTER ROLE postgres PASSWORD 'changed'", NULL, 0);
     reload_with(b, TESTER_ONLY);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -186,9 +178,8 @@ static void test_a_new_daemon_that_is_refused_lets_itself_in(void **state)
 }
 
 /* Nothing can let in a role that may not log in. The server is a primary all the same. */
-static void test_a_server_without_a_session_is_known_by_its_files(void **state)
+TEST(test_a_server_without_a_session_is_known_by_its_files)
 {
-    (void)state;
     query_run_as("tester", b->port, "ALTER ROLE postgres NOLOGIN", NULL, 0);
     restart_daemon(b, "postgres", TESTER_ONLY);
     WAIT_FOR(b, strstr(b->facts.progress, "\"postgres\" is not permitted to log in") != NULL);
@@ -203,9 +194,8 @@ static void test_a_server_without_a_session_is_known_by_its_files(void **state)
     WAIT_FOR(b, b->facts.sql_ok && b->facts.progress[0] == '\0');
 }
 
-static void test_a_database_that_is_gone_is_replaced(void **state)
+TEST(test_a_database_that_is_gone_is_replaced)
 {
-    (void)state;
     restart_daemon(b, "postgres", "{\"postgresql\": {\"database\": \"gone\"}}");
     WAIT_FOR(b, b->has_facts && b->facts.sql_ok);
     reload_with(b, EVERYBODY);
@@ -214,9 +204,8 @@ static void test_a_database_that_is_gone_is_replaced(void **state)
 }
 
 /* The daemon keeps its session, and does not blame the libraries that new ones load. */
-static void test_a_database_that_is_closed_is_replaced(void **state)
+TEST(test_a_database_that_is_closed_is_replaced)
 {
-    (void)state;
     sql(b, "CREATE DATABASE shut TEMPLATE template0", NULL, 0);
     restart_daemon(b, "postgres", "{\"postgresql\": {\"database\": \"shut\"}}");
     WAIT_FOR(b, b->has_facts && b->facts.sql_ok);
@@ -229,13 +218,12 @@ static void test_a_database_that_is_closed_is_replaced(void **state)
     reload_with(b, "{}");
 }
 
-static void test_a_database_that_no_session_of_ours_can_use_is_replaced(void **state)
+TEST(test_a_database_that_no_session_of_ours_can_use_is_replaced)
 {
     static const char *const spoilers[] = {
         "encoding = pg_char_to_encoding('MULE_INTERNAL')", "datcollate = 'gone_XX'"};
     char query[200];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(spoilers); i++) {
         sql(b, "CREATE DATABASE odd TEMPLATE template0", NULL, 0);
         (void)snprintf(
@@ -249,9 +237,8 @@ static void test_a_database_that_no_session_of_ours_can_use_is_replaced(void **s
     reload_with(b, "{}");
 }
 
-static void test_a_database_that_is_open_again_is_used_even_if_template1_is_closed(void **state)
+TEST(test_a_database_that_is_open_again_is_used_even_if_template1_is_closed)
 {
-    (void)state;
     sql(b, "CREATE DATABASE shut TEMPLATE template0 ALLOW_CONNECTIONS false", NULL, 0);
     sql(b, "ALTER DATABASE template1 ALLOW_CONNECTIONS false", NULL, 0);
     restart_daemon(b, "postgres", "{\"postgresql\": {\"database\": \"shut\"}}");
@@ -265,12 +252,11 @@ static void test_a_database_that_is_open_again_is_used_even_if_template1_is_clos
 }
 
 /* PostgreSQL copies template1 only while nobody is in it. */
-static void test_a_database_can_be_made_while_that_of_the_settings_is_gone(void **state)
+TEST(test_a_database_can_be_made_while_that_of_the_settings_is_gone)
 {
     int result = -1;
     pid_t child;
 
-    (void)state;
     restart_daemon(b, "postgres", "{\"postgresql\": {\"database\": \"gone\"}}");
     local_watch_closely(b->local, false);
     WAIT_FOR(b, b->has_facts && b->facts.sql_ok);
@@ -285,12 +271,11 @@ static void test_a_database_can_be_made_while_that_of_the_settings_is_gone(void 
     reload_with(b, "{}");
 }
 
-static void test_a_password_file_that_was_swept_away_is_written_again(void **state)
+TEST(test_a_password_file_that_was_swept_away_is_written_again)
 {
     char path[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     test_path(path, b->dir, "pg/data.pgpass");
     test_ok(file_remove(path, &err), &err);
     WAIT_FOR(b, file_exists(path));
@@ -310,13 +295,12 @@ static void sql_without_libraries(const struct node_under_test *node, const char
 }
 
 /* Our own sessions load no libraries, and go on. */
-static void test_a_library_that_is_not_there_locks_nobody_out(void **state)
+TEST(test_a_library_that_is_not_there_locks_nobody_out)
 {
     static const char *const settings[] = {
         "ALTER SYSTEM SET local_preload_libraries = 'nowhere'",
         "ALTER SYSTEM SET session_preload_libraries = 'nowhere'"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
         sql(b, settings[i], NULL, 0);
         sql_without_libraries(b, "SELECT pg_reload_conf()");
@@ -343,9 +327,8 @@ static void test_a_library_that_is_not_there_locks_nobody_out(void **state)
 }
 
 /* ALTER SYSTEM makes a library with an empty name of it. */
-static void test_an_empty_list_of_libraries_locks_nobody_out_after_a_restart(void **state)
+TEST(test_an_empty_list_of_libraries_locks_nobody_out_after_a_restart)
 {
-    (void)state;
     sql(b, "ALTER SYSTEM SET session_preload_libraries = ''", NULL, 0);
     do_stop(b, PG_STOP_FAST);
     do_simple(b, PG_ACTION_START_PRIMARY, 98);
@@ -356,9 +339,8 @@ static void test_an_empty_list_of_libraries_locks_nobody_out_after_a_restart(voi
 }
 
 /* The daemon does not change this file, so only another node can help. */
-static void test_a_library_in_a_file_of_the_node_makes_its_server_unfit(void **state)
+TEST(test_a_library_in_a_file_of_the_node_makes_its_server_unfit)
 {
-    (void)state;
     append(b, "postgresql.base.conf", "session_preload_libraries = 'nowhere'\n");
     sql_without_libraries(b, "SELECT pg_reload_conf()");
     WAIT_FOR(b, b->facts.unfit == PG_UNFIT_REFUSING);
@@ -369,9 +351,8 @@ static void test_a_library_in_a_file_of_the_node_makes_its_server_unfit(void **s
 }
 
 /* A dump of another cluster changes roles, too. The stream lasts, and there would be no other. */
-static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **state)
+TEST(test_a_replica_tells_that_its_next_stream_would_be_refused)
 {
-    (void)state;
     catch_up(a, b); /* Until then its sessions may still have to load the missing library. */
     sql(b, "ALTER ROLE repl NOLOGIN", NULL, 0);
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
@@ -388,11 +369,10 @@ static void test_a_replica_tells_that_its_next_stream_would_be_refused(void **st
 }
 
 /* A firewall that limits connections would count them on top of those of the change. */
-static void test_a_replica_tries_no_logins_at_a_primary_that_is_new_to_it(void **state)
+TEST(test_a_replica_tries_no_logins_at_a_primary_that_is_new_to_it)
 {
     struct libraries *libraries = a->local->libraries;
 
-    (void)state;
     libraries->upstream_changed_ms = 0;
     a->local->upstream.node++;
     do_towards(a, PG_ACTION_FOLLOW, b);
@@ -410,9 +390,8 @@ static void test_a_replica_tries_no_logins_at_a_primary_that_is_new_to_it(void *
     WAIT_FOR(a, !a->facts.stream_refused);
 }
 
-static void test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded(void **state)
+TEST(test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded)
 {
-    (void)state;
     sql(b, "ALTER ROLE repl NOLOGIN", NULL, 0);
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
     WAIT_FOR(a, a->facts.stream_refused);
@@ -427,12 +406,11 @@ static void test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded(vo
 }
 
 /* So it is with one that sends a long error message, which its client does not read. */
-static void test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed(void **state)
+TEST(test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed)
 {
     pid_t locker;
     int result = 0;
 
-    (void)state;
     do_stop(b, PG_STOP_FAST);
     do_simple(b, PG_ACTION_START_PRIMARY, 99);
     locker = start_tenant_with_lock(b, "COPY (SELECT) TO PROGRAM 'kill -STOP $PPID'");
@@ -440,43 +418,14 @@ static void test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed(v
     WAIT_FOR(b, has_ended(locker, &result));
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
     sql(a, "CREATE ROLE boss SUPERUSER LOGIN", NULL, 0);
     make_standby();
     switch_over(2);
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_a_new_daemon_finds_the_server_as_it_was),
-        cmocka_unit_test(test_a_new_daemon_keeps_the_settings_of_the_servers_role),
-        cmocka_unit_test(test_the_password_of_a_key_is_only_in_the_password_file),
-        cmocka_unit_test(test_a_new_daemon_leaves_the_stream_alone),
-        cmocka_unit_test(test_a_server_goes_first_only_for_a_moment_even_if_its_daemon_ends),
-        cmocka_unit_test(test_a_new_daemon_tells_a_grantee_for_whom_commits_wait),
-        cmocka_unit_test(test_bootstrap_finds_a_way_past_new_access_lines),
-        cmocka_unit_test(test_a_new_daemon_that_is_refused_lets_itself_in),
-        cmocka_unit_test(test_a_server_without_a_session_is_known_by_its_files),
-        cmocka_unit_test(test_a_database_that_is_gone_is_replaced),
-        cmocka_unit_test(test_a_database_that_is_closed_is_replaced),
-        cmocka_unit_test(test_a_database_that_no_session_of_ours_can_use_is_replaced),
-        cmocka_unit_test(test_a_database_that_is_open_again_is_used_even_if_template1_is_closed),
-        cmocka_unit_test(test_a_database_can_be_made_while_that_of_the_settings_is_gone),
-        cmocka_unit_test(test_a_password_file_that_was_swept_away_is_written_again),
-        cmocka_unit_test(test_a_library_that_is_not_there_locks_nobody_out),
-        cmocka_unit_test(test_an_empty_list_of_libraries_locks_nobody_out_after_a_restart),
-        cmocka_unit_test(test_a_library_in_a_file_of_the_node_makes_its_server_unfit),
-        cmocka_unit_test(test_a_replica_tells_that_its_next_stream_would_be_refused),
-        cmocka_unit_test(test_a_replica_tries_no_logins_at_a_primary_that_is_new_to_it),
-        cmocka_unit_test(test_the_end_of_a_stream_does_not_pass_for_a_login_that_succeeded),
-        cmocka_unit_test(test_a_session_that_locks_the_catalogue_and_does_not_end_is_killed),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

@@ -34,26 +34,23 @@ static bool gets_sparse_segment(void)
     return file.st_blocks * 512 < file.st_size / 2;
 }
 
-static void test_the_segment_of_a_stop_is_not_filled(void **state)
+TEST(test_the_segment_of_a_stop_is_not_filled)
 {
     char receiver[16];
 
-    (void)state;
     sql(b, "SELECT pid FROM pg_stat_wal_receiver", receiver, sizeof receiver);
     assert_true(shows(b, "wal_init_zero", "on"));
     WAIT_FOR(b, expects_stop_and_shows("off") && gets_sparse_segment());
     assert_sql(b, "SELECT pid FROM pg_stat_wal_receiver", receiver);
 }
 
-static void test_it_is_set_back_if_the_stop_does_not_come(void **state)
+TEST(test_it_is_set_back_if_the_stop_does_not_come)
 {
-    (void)state;
     WAIT_FOR(b, shows(b, "wal_init_zero", "on"));
 }
 
-static void test_a_nearly_full_disk_gets_its_zeros(void **state)
+TEST(test_a_nearly_full_disk_gets_its_zeros)
 {
-    (void)state;
     b->local->facts.wal_lacks_room = true;
     local_expect_upstream_stop(b->local);
     b->local->facts.wal_lacks_room = false;
@@ -61,9 +58,8 @@ static void test_a_nearly_full_disk_gets_its_zeros(void **state)
     assert_false(file_has(b, "postgresql.conf", LINE));
 }
 
-static void test_a_setting_of_the_user_wins(void **state)
+TEST(test_a_setting_of_the_user_wins)
 {
-    (void)state;
     reload_with(b, "{\"postgresql\": {\"parameters\": {\"wal_init_zero\": \"on\"}}}");
     WAIT_FOR(b, expects_stop_and_shows("on"));
     assert_sql(
@@ -74,19 +70,17 @@ static void test_a_setting_of_the_user_wins(void **state)
     reload_with(b, "{}");
 }
 
-static void test_a_promoted_standby_fills_its_segments(void **state)
+TEST(test_a_promoted_standby_fills_its_segments)
 {
-    (void)state;
     WAIT_FOR(b, expects_stop_and_shows("off"));
     switch_over(2);
     WAIT_FOR(b, shows(b, "wal_init_zero", "on"));
 }
 
-static void test_it_is_off_until_a_new_timeline_has_arrived(void **state)
+TEST(test_it_is_off_until_a_new_timeline_has_arrived)
 {
     struct pg_action follow = towards(PG_ACTION_FOLLOW, b);
 
-    (void)state;
     follow.end = (struct pg_position){.timeline = 2, .lsn = a->facts.position.lsn};
     expect_ok(a, &follow);
     assert_false(file_has(a, "postgresql.conf", LINE));
@@ -97,24 +91,11 @@ static void test_it_is_off_until_a_new_timeline_has_arrived(void **state)
     WAIT_FOR(a, !file_has(a, "postgresql.conf", LINE) && shows(a, "wal_init_zero", "on"));
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     make_standby();
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_the_segment_of_a_stop_is_not_filled),
-        cmocka_unit_test(test_it_is_set_back_if_the_stop_does_not_come),
-        cmocka_unit_test(test_a_nearly_full_disk_gets_its_zeros),
-        cmocka_unit_test(test_a_setting_of_the_user_wins),
-        cmocka_unit_test(test_a_promoted_standby_fills_its_segments),
-        cmocka_unit_test(test_it_is_off_until_a_new_timeline_has_arrived),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

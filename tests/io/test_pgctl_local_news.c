@@ -14,18 +14,16 @@
 #include "tests/lib/query.h"
 
 /* No tick looks at the directory of a server that runs. */
-static void test_the_end_of_an_action_brings_a_look_at_the_directory(void **state)
+TEST(test_the_end_of_an_action_brings_a_look_at_the_directory)
 {
-    (void)state;
     WAIT_FOR(a, a->facts.sql_ok && a->local->job_first == NULL);
     a->local->signal = FILES_SIGNAL_NONE;
     do_simple(a, PG_ACTION_NONE, 0);
     WAIT_FOR(a, a->local->signal != FILES_SIGNAL_NONE);
 }
 
-static void test_a_primary_forgets_why_it_could_not_be_cloned(void **state)
+TEST(test_a_primary_forgets_why_it_could_not_be_cloned)
 {
-    (void)state;
     WAIT_FOR(a, a->local->job_first == NULL);
     text_copy_cut(a->local->facts.why_not_kept, sizeof a->local->facts.why_not_kept, "no room");
     WAIT_FOR(a, a->local->facts.why_not_kept[0] == '\0');
@@ -43,13 +41,12 @@ static void find_disk_full(uint64_t *query_ms)
     }
 }
 
-static void test_files_that_find_no_room_end_the_sessions_with_temporary_files(void **state)
+TEST(test_files_that_find_no_room_end_the_sessions_with_temporary_files)
 {
     uint64_t query_ms = 0;
     int result = 0;
     pid_t tenant;
 
-    (void)state;
     sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
     tenant = query_start(
         "tenant", a->port,
@@ -61,20 +58,18 @@ static void test_files_that_find_no_room_end_the_sessions_with_temporary_files(v
 }
 
 /* The monitor of paused replay would read it too, but seconds later. */
-static void test_a_promotion_has_the_control_file_read_at_once_if_replay_is_paused(void **state)
+TEST(test_a_promotion_has_the_control_file_read_at_once_if_replay_is_paused)
 {
-    (void)state;
     WAIT_FOR(b, !b->local->measure->running);
     pause_end(b->local, NULL);
     b->local->awaits.measured = NULL; /* No action would take the answer. */
     assert_true(b->local->measure->running);
 }
 
-static void test_a_clone_that_fails_ends_only_when_the_old_files_are_back(void **state)
+TEST(test_a_clone_that_fails_ends_only_when_the_old_files_are_back)
 {
     const struct pg_action clone = towards(PG_ACTION_CLONE, a);
 
-    (void)state;
     do_stop(b, PG_STOP_FAST);
     configure(b, "{\"postgresql\": {\"basebackup\": [\"no-such-option\"]}}");
     assert_int_equal(run_action(b, &clone), PG_RESULT_FAILED);
@@ -83,9 +78,8 @@ static void test_a_clone_that_fails_ends_only_when_the_old_files_are_back(void *
     configure(b, "{}");
 }
 
-static void test_a_mute_standby_is_not_up_as_soon_as_its_position_is_forgotten(void **state)
+TEST(test_a_mute_standby_is_not_up_as_soon_as_its_position_is_forgotten)
 {
-    (void)state;
     do_simple(b, PG_ACTION_START_STANDBY, 0);
     WAIT_FOR(b, b->facts.run == PG_RUN_UP && b->facts.sql_ok);
     b->local->up.was_up = false;
@@ -94,9 +88,8 @@ static void test_a_mute_standby_is_not_up_as_soon_as_its_position_is_forgotten(v
     assert_int_equal(b->local->facts.run, PG_RUN_STARTING);
 }
 
-static void test_a_locked_standby_is_not_up_as_soon_as_the_daemon_leaves_it(void **state)
+TEST(test_a_locked_standby_is_not_up_as_soon_as_the_daemon_leaves_it)
 {
-    (void)state;
     do_stop(b, PG_STOP_FAST);
     do_simple(b, PG_ACTION_START_STANDBY, 0);
     WAIT_FOR(b, b->facts.run == PG_RUN_UP && b->facts.sql_ok);
@@ -106,9 +99,8 @@ static void test_a_locked_standby_is_not_up_as_soon_as_the_daemon_leaves_it(void
 }
 
 /* During an action neither the end of the server nor a tick brings a look. */
-static void test_the_files_that_have_covered_those_of_a_server_are_looked_at(void **state)
+TEST(test_the_files_that_have_covered_those_of_a_server_are_looked_at)
 {
-    (void)state;
     WAIT_FOR(b, b->local->job_first == NULL);
     b->local->busy = true;
     b->local->signal = FILES_SIGNAL_NONE;
@@ -119,11 +111,10 @@ static void test_the_files_that_have_covered_those_of_a_server_are_looked_at(voi
 }
 
 /* The loop stands still while pg_ctl runs, so only the action itself can find this server. */
-static void test_a_primary_that_is_started_just_before_a_pause_ends_is_found(void **state)
+TEST(test_a_primary_that_is_started_just_before_a_pause_ends_is_found)
 {
     struct pg_action action = new_action(PG_ACTION_FREE);
 
-    (void)state;
     action.epoch = action.pause = 1;
     expect_ok(a, &action);
     assert_int_equal(pg_ctl(a, "stop"), 0);
@@ -138,27 +129,11 @@ static void test_a_primary_that_is_started_just_before_a_pause_ends_is_found(voi
         "PostgreSQL was started externally in the meantime; the daemon retries automatically");
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     make_standby();
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_the_end_of_an_action_brings_a_look_at_the_directory),
-        cmocka_unit_test(test_a_primary_forgets_why_it_could_not_be_cloned),
-        cmocka_unit_test(test_files_that_find_no_room_end_the_sessions_with_temporary_files),
-        cmocka_unit_test(test_a_promotion_has_the_control_file_read_at_once_if_replay_is_paused),
-        cmocka_unit_test(test_a_clone_that_fails_ends_only_when_the_old_files_are_back),
-        cmocka_unit_test(test_a_mute_standby_is_not_up_as_soon_as_its_position_is_forgotten),
-        cmocka_unit_test(test_a_locked_standby_is_not_up_as_soon_as_the_daemon_leaves_it),
-        cmocka_unit_test(test_the_files_that_have_covered_those_of_a_server_are_looked_at),
-        cmocka_unit_test(test_a_primary_that_is_started_just_before_a_pause_ends_is_found),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

@@ -37,9 +37,8 @@ static void promote_in_vain(void)
 }
 
 /* PostgreSQL asks it for more when it is promoted, and the old primary may have put more there. */
-static void test_an_archive_is_out_of_the_files_before_a_promotion(void **state)
+TEST(test_an_archive_is_out_of_the_files_before_a_promotion)
 {
-    (void)state;
     configure(b, "{\"postgresql\": {\"recovery_conf\": {\"restore_command\": \"false\"}}}");
     do_towards(b, PG_ACTION_FOLLOW, a);
     WAIT_FOR(b, shows(b, "restore_command", "false"));
@@ -52,9 +51,8 @@ static void test_an_archive_is_out_of_the_files_before_a_promotion(void **state)
 }
 
 /* Else only PostgreSQL's log tells it. */
-static void test_a_standby_says_why_it_gets_no_wal(void **state)
+TEST(test_a_standby_says_why_it_gets_no_wal)
 {
-    (void)state;
     sql(a, "ALTER ROLE repl NOLOGIN", NULL, 0);
     sql(a, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication", NULL, 0);
     WAIT_FOR(b, strstr(b->facts.progress, "\"repl\" is not permitted to log in") != NULL);
@@ -63,11 +61,10 @@ static void test_a_standby_says_why_it_gets_no_wal(void **state)
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_replication", "1");
 }
 
-static void test_cut_ends_the_stream_for_good(void **state)
+TEST(test_cut_ends_the_stream_for_good)
 {
     uint64_t lsn;
 
-    (void)state;
     /* The hard case: replay is paused, then a reload alone does not end the receiver. */
     sql(b, "SELECT pg_wal_replay_pause()", NULL, 0);
     sql(b, "ALTER SYSTEM SET primary_conninfo = 'host=127.0.0.1 port=1'", NULL, 0);
@@ -95,13 +92,12 @@ static void want_slot(const char *name, uint64_t lsn, uint64_t absent_ms)
 }
 
 /* A member cannot stream without its slot, and a reload often follows the start of a primary. */
-static void test_slots_are_made_right_after_an_action_that_came_between(void **state)
+TEST(test_slots_are_made_right_after_an_action_that_came_between)
 {
     const struct pg_slots slots = {
         .count = 4, .items = {{.name = "w"}, {.name = "x"}, {.name = "y"}, {.name = "z"}}
     };
 
-    (void)state;
     log_text[0] = '\0';
     local_set_slots(b->local, &slots);
     WAIT_FOR(b, count_in_log("replication slot created: w") == 1);
@@ -113,13 +109,12 @@ static void test_slots_are_made_right_after_an_action_that_came_between(void **s
 }
 
 /* On a slow disk a slot's own query may have ended the session, which others need too. */
-static void test_slots_wait_for_the_regular_look_after_a_lost_session(void **state)
+TEST(test_slots_wait_for_the_regular_look_after_a_lost_session)
 {
     const struct pg_slots slots = {
         .count = 4, .items = {{.name = "p"}, {.name = "q"}, {.name = "r"}, {.name = "s"}}
     };
 
-    (void)state;
     log_text[0] = '\0';
     local_set_slots(b->local, &slots);
     WAIT_FOR(b, count_in_log("replication slot created: p") == 1);
@@ -130,7 +125,7 @@ static void test_slots_wait_for_the_regular_look_after_a_lost_session(void **sta
     WAIT_FOR(b, count_in_log("replication slot created: s") == 1);
 }
 
-static void test_a_standby_keeps_the_wal_that_a_member_lacks(void **state)
+TEST(test_a_standby_keeps_the_wal_that_a_member_lacks)
 {
     const char *names = "SELECT string_agg(slot_name::text, ' ') FROM pg_replication_slots";
     const char *place = "SELECT restart_lsn FROM pg_replication_slots";
@@ -139,7 +134,6 @@ static void test_a_standby_keeps_the_wal_that_a_member_lacks(void **state)
     uint64_t first;
     uint64_t next;
 
-    (void)state;
     want_slot("c", 0, 0);
     WAIT_SQL(b, names, "c"); /* And the one from before is gone. */
     first = sql_lsn(b, place);
@@ -159,11 +153,10 @@ static void test_a_standby_keeps_the_wal_that_a_member_lacks(void **state)
     WAIT_SQL(b, place, expected);
 }
 
-static void test_a_slot_is_kept_for_a_member_that_is_absent_but_not_for_ever(void **state)
+TEST(test_a_slot_is_kept_for_a_member_that_is_absent_but_not_for_ever)
 {
     const char *count = "SELECT count(*) FROM pg_replication_slots";
 
-    (void)state;
     want_slot("c", 0, 5000);
     WAIT_SQL(b, count, "1");
     configure(b, "{\"member_slots_ttl\": 1}");
@@ -175,9 +168,8 @@ static void test_a_slot_is_kept_for_a_member_that_is_absent_but_not_for_ever(voi
     configure(b, "{}");
 }
 
-static void test_pre_promote_can_refuse(void **state)
+TEST(test_pre_promote_can_refuse)
 {
-    (void)state;
     promote_in_vain();
     assert_int_equal(b->facts.guard_epoch, 0);
     assert_sql(b, "SELECT pg_is_in_recovery()", "t");
@@ -185,12 +177,11 @@ static void test_pre_promote_can_refuse(void **state)
 }
 
 /* Even if a tenant has taken all locks of the standby, and no commit is possible. */
-static void test_promotion_makes_a_new_timeline_and_the_marker(void **state)
+TEST(test_promotion_makes_a_new_timeline_and_the_marker)
 {
     pid_t tenant;
     int result = 0;
 
-    (void)state;
     set_sync(b, wait_for_standby("a"), "\"a\"");
     assert_int_equal(b->local->sync_names->alone_lsn, 0); /* A promotion drops half a record. */
     tenant = take_all_locks(b);
@@ -211,28 +202,25 @@ static void test_promotion_makes_a_new_timeline_and_the_marker(void **state)
 
 /* PostgreSQL's own would take a tenth of a second for each page of the table "many". The
  * synchronous standby may go first, but here it does not come. */
-static void test_a_promotion_is_followed_by_a_quick_checkpoint(void **state)
+TEST(test_a_promotion_is_followed_by_a_quick_checkpoint)
 {
-    (void)state;
     WAIT_FOR(b, count_in_log("checkpoint done") == 1);
     assert_true(b->local->checkpoint->began_ms >= b->local->logical->promoted_ms + 500);
     assert_sql(b, "SELECT timeline_id FROM pg_control_checkpoint()", "2");
     set_sync(b, (struct pg_sync){.wanted = 0}, "");
 }
 
-static void test_an_epoch_that_is_over_is_refused_by_the_guard(void **state)
+TEST(test_an_epoch_that_is_over_is_refused_by_the_guard)
 {
     struct pg_action action = new_action(PG_ACTION_START_PRIMARY);
 
-    (void)state;
     do_stop(a, PG_STOP_FAST);
     action.epoch = 1;
     assert_int_equal(run_action(a, &action), PG_RESULT_REFUSED);
 }
 
-static void test_a_clean_stop_reports_the_end_of_wal(void **state)
+TEST(test_a_clean_stop_reports_the_end_of_wal)
 {
-    (void)state;
     assert_int_equal(a->facts.run, PG_RUN_STOPPED);
     assert_false(a->facts.crashed);
     assert_true(a->facts.shut_down_cleanly);
@@ -242,11 +230,10 @@ static void test_a_clean_stop_reports_the_end_of_wal(void **state)
 }
 
 /* Its node may have said that it is gone. */
-static void test_a_pause_does_not_leave_what_had_ended_to_users(void **state)
+TEST(test_a_pause_does_not_leave_what_had_ended_to_users)
 {
     struct pg_action action = new_action(PG_ACTION_FREE);
 
-    (void)state;
     action.epoch = 1;
     action.pause = 9;
     assert_int_equal(run_action(a, &action), PG_RESULT_REFUSED);
@@ -267,11 +254,10 @@ static void pg_checksums(const struct node_under_test *node, const char *what)
 
 /* pg_rewind takes the control file of the source, and keeps pages that were written without them.
  */
-static void test_a_node_without_checksums_is_not_rewound_from_one_with_them(void **state)
+TEST(test_a_node_without_checksums_is_not_rewound_from_one_with_them)
 {
     struct pg_action rewind = towards(PG_ACTION_REWIND, b);
 
-    (void)state;
     pg_checksums(a, "--disable");
     WAIT_FOR(a, !a->local->control.data_checksums);
     assert_int_equal(run_action(a, &rewind), PG_RESULT_REFUSED);
@@ -280,11 +266,10 @@ static void test_a_node_without_checksums_is_not_rewound_from_one_with_them(void
     WAIT_FOR(a, a->local->control.data_checksums);
 }
 
-static void test_a_rewound_primary_follows_the_new_one(void **state)
+TEST(test_a_rewound_primary_follows_the_new_one)
 {
     const uint64_t old_id = a->facts.record.data_dir_id;
 
-    (void)state;
     do_towards(a, PG_ACTION_REWIND, b);
     assert_int_equal(a->facts.data, PG_DATA_VALID);
     assert_int_not_equal(a->facts.record.data_dir_id, old_id);
@@ -302,9 +287,8 @@ static void test_a_rewound_primary_follows_the_new_one(void **state)
 }
 
 /* Somebody has just started it. To pledge, a node must get nothing more of the old primary. */
-static void test_a_standby_that_runs_already_is_cut_off_from_its_upstream(void **state)
+TEST(test_a_standby_that_runs_already_is_cut_off_from_its_upstream)
 {
-    (void)state;
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     assert_false(a->facts.receiver_running);
     WAIT_FOR(a, !a->facts.conninfo_set);
@@ -314,12 +298,11 @@ static void test_a_standby_that_runs_already_is_cut_off_from_its_upstream(void *
 
 /* The machine lost power after the first commit of the epoch was here, and before the record said
  * so. Commits may have been acknowledged because this standby has them. */
-static void test_the_record_names_the_newest_epoch_in_the_wal_of_a_crash(void **state)
+TEST(test_the_record_names_the_newest_epoch_in_the_wal_of_a_crash)
 {
     struct pg_record record;
     uint64_t lsn;
 
-    (void)state;
     sql(b, "SELECT pg_logical_emit_message(true, 'test', 'more')", NULL, 0);
     lsn = sql_lsn(b, "SELECT pg_current_wal_lsn()");
     WAIT_FOR(a, a->facts.replayed_lsn >= lsn);
@@ -338,39 +321,15 @@ static void test_the_record_names_the_newest_epoch_in_the_wal_of_a_crash(void **
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
     make_standby();
     sql(a, "INSERT INTO t VALUES (1)", NULL, 0);
     sql(a, "CREATE TABLE many AS SELECT generate_series(1, 50000) AS n", NULL, 0);
     catch_up(b, a);
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_an_archive_is_out_of_the_files_before_a_promotion),
-        cmocka_unit_test(test_a_standby_says_why_it_gets_no_wal),
-        cmocka_unit_test(test_cut_ends_the_stream_for_good),
-        cmocka_unit_test(test_slots_are_made_right_after_an_action_that_came_between),
-        cmocka_unit_test(test_slots_wait_for_the_regular_look_after_a_lost_session),
-        cmocka_unit_test(test_a_standby_keeps_the_wal_that_a_member_lacks),
-        cmocka_unit_test(test_a_slot_is_kept_for_a_member_that_is_absent_but_not_for_ever),
-        cmocka_unit_test(test_pre_promote_can_refuse),
-        cmocka_unit_test(test_promotion_makes_a_new_timeline_and_the_marker),
-        cmocka_unit_test(test_a_promotion_is_followed_by_a_quick_checkpoint),
-        cmocka_unit_test(test_an_epoch_that_is_over_is_refused_by_the_guard),
-        cmocka_unit_test(test_a_clean_stop_reports_the_end_of_wal),
-        cmocka_unit_test(test_a_pause_does_not_leave_what_had_ended_to_users),
-        cmocka_unit_test(test_a_node_without_checksums_is_not_rewound_from_one_with_them),
-        cmocka_unit_test(test_a_rewound_primary_follows_the_new_one),
-        cmocka_unit_test(test_a_standby_that_runs_already_is_cut_off_from_its_upstream),
-        cmocka_unit_test(test_the_record_names_the_newest_epoch_in_the_wal_of_a_crash),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

@@ -15,11 +15,10 @@ static void count_answer(void *owner, const struct sql_result *result)
     answer_count += result->failure == SQL_FAILURE_NONE;
 }
 
-static void test_a_promotion_succeeds_however_many_queries_the_monitors_have_sent(void **state)
+TEST(test_a_promotion_succeeds_however_many_queries_the_monitors_have_sent)
 {
     uint32_t sent_count = 0;
 
-    (void)state;
     do_stop(a, PG_STOP_FAST);
     do_simple(b, PG_ACTION_CUT, 0);
     WAIT_FOR(b, b->facts.sql_ok && b->local->job_first == NULL);
@@ -32,19 +31,11 @@ static void test_a_promotion_succeeds_however_many_queries_the_monitors_have_sen
     assert_int_equal(answer_count, sent_count);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     make_standby();
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_a_promotion_succeeds_however_many_queries_the_monitors_have_sent),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

@@ -23,11 +23,10 @@
 #include "tests/lib/query.h"
 
 /* A user's pause stays, and ends for a promotion. To resume this one would end the server. */
-static void test_replay_that_a_lower_parameter_blocks_needs_a_restart(void **state)
+TEST(test_replay_that_a_lower_parameter_blocks_needs_a_restart)
 {
     struct pg_action promote = new_action(PG_ACTION_PROMOTE);
 
-    (void)state;
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
@@ -88,9 +87,8 @@ static void receive_part_of_timeline(bool has_first_page)
  * The receiver was killed when it had just begun with the timeline of a new primary. PostgreSQL
  * reads that segment first, and then ended at each start.
  */
-static void test_a_segment_that_was_received_in_part_does_not_end_a_standby(void **state)
+TEST(test_a_segment_that_was_received_in_part_does_not_end_a_standby)
 {
-    (void)state;
     for (uint32_t i = 0; i < 2; i++) {
         do_simple(a, PG_ACTION_START_STANDBY, 0);
         do_towards(a, PG_ACTION_FOLLOW, b);
@@ -142,12 +140,11 @@ static void end_client(pid_t client)
     WAIT_FOR(a, has_ended(client, &result));
 }
 
-static void test_replay_does_not_wait_for_ever_for_a_client_that_reads_nothing(void **state)
+TEST(test_replay_does_not_wait_for_ever_for_a_client_that_reads_nothing)
 {
     pid_t client;
     uint64_t lsn;
 
-    (void)state;
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
@@ -185,7 +182,7 @@ static void kill_while_the_guard_is_stopped(void)
 }
 
 /* Else two servers could begin the same timeline, and pg_rewind would see no difference. */
-static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **state)
+TEST(test_a_promotion_skips_timelines_that_others_may_have_begun)
 {
     const uint32_t served = b->facts.position.timeline;
     const struct files_timelines skipped = {.own = served, .served = served, .next = served + 2};
@@ -194,7 +191,6 @@ static void test_a_promotion_skips_timelines_that_others_may_have_begun(void **s
     struct err err;
     pid_t client;
 
-    (void)state;
     /* A promotion that came no further: PostgreSQL would not start with what it left. */
     test_ok(files_skip_timelines(&a->local->files, &skipped, &err), &err);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
@@ -241,12 +237,11 @@ static void leave_history(const struct node_under_test *node, uint32_t timeline)
     test_ok(file_replace(path, text, strlen(text), 0644, &err), &err);
 }
 
-static void test_a_restart_ends_the_search_for_a_lost_timeline(void **state)
+TEST(test_a_restart_ends_the_search_for_a_lost_timeline)
 {
     const uint32_t served = a->facts.position.timeline;
     struct pg_action promote = new_action(PG_ACTION_PROMOTE);
 
-    (void)state;
     WAIT_FOR(a, sends_wal(a));
     do_stop(a, PG_STOP_FAST);
     WAIT_FOR(a, a->facts.wal_end.lsn != 0);
@@ -265,11 +260,10 @@ static void test_a_restart_ends_the_search_for_a_lost_timeline(void **state)
 }
 
 /* Else they would take the first new commits for old ones. */
-static void test_a_promotion_skips_wal_that_subscribers_may_have_read(void **state)
+TEST(test_a_promotion_skips_wal_that_subscribers_may_have_read)
 {
     struct pg_action promote = new_action(PG_ACTION_PROMOTE);
 
-    (void)state;
     configure(
         b, "{\"slots\": {\"reader\": {\"type\": \"logical\", \"database\": \"postgres\","
            " \"plugin\": \"pgoutput\"}}}");
@@ -309,13 +303,12 @@ static pid_t start_subtransactions(void)
     return client;
 }
 
-static void test_a_standby_that_lets_nobody_in_is_promoted_all_the_same(void **state)
+TEST(test_a_standby_that_lets_nobody_in_is_promoted_all_the_same)
 {
     pid_t client;
     uint64_t lsn;
     int result = 0;
 
-    (void)state;
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_towards(a, PG_ACTION_FOLLOW, b);
     WAIT_FOR(a, text_equal(a->facts.receiver_state, "streaming"));
@@ -357,13 +350,12 @@ static void test_a_standby_that_lets_nobody_in_is_promoted_all_the_same(void **s
 }
 
 /* The postmaster stands still, so that the receiver which replay asks for does not come. */
-static void test_a_promotion_does_not_sleep_because_a_stream_has_failed_lately(void **state)
+TEST(test_a_promotion_does_not_sleep_because_a_stream_has_failed_lately)
 {
     const pid_t startup = child(b, "startup");
     struct pg_action promote = new_action(PG_ACTION_PROMOTE);
     uint64_t looked_ms;
 
-    (void)state;
     sql(b, "ALTER SYSTEM SET wal_retrieve_retry_interval = '1h'", NULL, 0);
     sql(b, "SELECT pg_reload_conf()", NULL, 0);
     do_stop(a, PG_STOP_FAST);
@@ -385,36 +377,12 @@ static void test_a_promotion_does_not_sleep_because_a_stream_has_failed_lately(v
     sql(b, "ALTER SYSTEM RESET wal_retrieve_retry_interval", NULL, 0);
 }
 
-static void test_a_restore_command_that_ends_a_standby_is_left_out(void **state)
-{
-    struct pg_action start = new_action(PG_ACTION_START_STANDBY);
-
-    (void)state;
-    start.observed = true;
-    configure(a, "{\"postgresql\": {\"parameters\": {\"restore_command\": \"env no-such %f\"}}}");
-    expect_ok(a, &start);
-    do_towards(a, PG_ACTION_FOLLOW, b);
-    /* It streams first, and asks the archive when the stream ends. */
-    WAIT_FOR(a, a->facts.restores_wal || a->facts.why_ended[0] != '\0');
-    sql(b, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication", NULL, 0);
-    WAIT_FOR(a, a->facts.why_ended[0] != '\0');
-    assert_false(a->facts.files_at_fault);
-    WAIT_FOR(a, a->facts.control_end.lsn != 0);
-    do_simple(a, PG_ACTION_START_STANDBY, 0);
-    do_towards(a, PG_ACTION_FOLLOW, b);
-    assert_false(file_has(a, "postgresql.conf", "no-such"));
-    assert_non_null(strstr(found_of(&a->facts.findings, TOPIC_PROGRAMS), "restore_ends_server"));
-    do_stop(a, PG_STOP_FAST);
-    configure(a, "{}");
-}
-
-static void test_an_observed_standby_says_why_it_ends(void **state)
+TEST(test_an_observed_standby_says_why_it_ends)
 {
     struct pg_action start = new_action(PG_ACTION_START_STANDBY);
     char path[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     start.observed = true;
     test_path(path, a->data, "pg_logical/replorigin_checkpoint");
     test_ok(file_replace(path, "damaged", 7, 0644, &err), &err);
@@ -433,31 +401,36 @@ static void test_an_observed_standby_says_why_it_ends(void **state)
     do_stop(a, PG_STOP_FAST);
 }
 
-static int set_up(void **state)
+TEST(test_a_restore_command_that_ends_a_standby_is_left_out)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    struct pg_action start = new_action(PG_ACTION_START_STANDBY);
+
+    start.observed = true;
+    configure(a, "{\"postgresql\": {\"parameters\": {\"restore_command\": \"env no-such %f\"}}}");
+    expect_ok(a, &start);
+    do_towards(a, PG_ACTION_FOLLOW, b);
+    /* It streams first, and asks the archive when the stream ends. */
+    WAIT_FOR(a, a->facts.restores_wal || a->facts.why_ended[0] != '\0');
+    sql(b, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication", NULL, 0);
+    WAIT_FOR(a, a->facts.why_ended[0] != '\0');
+    assert_false(a->facts.files_at_fault);
+    WAIT_FOR(a, a->facts.control_end.lsn != 0);
+    do_simple(a, PG_ACTION_START_STANDBY, 0);
+    do_towards(a, PG_ACTION_FOLLOW, b);
+    assert_false(file_has(a, "postgresql.conf", "no-such"));
+    assert_non_null(strstr(found_of(&a->facts.findings, TOPIC_PROGRAMS), "restore_ends_server"));
+    do_stop(a, PG_STOP_FAST);
+    configure(a, "{}");
+}
+
+static void set_up(void)
+{
+    set_up_nodes();
     make_primary();
     sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
     make_standby();
     switch_over(19);
     do_stop(a, PG_STOP_FAST);
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_replay_that_a_lower_parameter_blocks_needs_a_restart),
-        cmocka_unit_test(test_a_segment_that_was_received_in_part_does_not_end_a_standby),
-        cmocka_unit_test(test_replay_does_not_wait_for_ever_for_a_client_that_reads_nothing),
-        cmocka_unit_test(test_a_promotion_skips_timelines_that_others_may_have_begun),
-        cmocka_unit_test(test_a_restart_ends_the_search_for_a_lost_timeline),
-        cmocka_unit_test(test_a_promotion_skips_wal_that_subscribers_may_have_read),
-        cmocka_unit_test(test_a_standby_that_lets_nobody_in_is_promoted_all_the_same),
-        cmocka_unit_test(test_a_promotion_does_not_sleep_because_a_stream_has_failed_lately),
-        cmocka_unit_test(test_an_observed_standby_says_why_it_ends),
-        cmocka_unit_test(test_a_restore_command_that_ends_a_standby_is_left_out),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

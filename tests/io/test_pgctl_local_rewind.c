@@ -16,9 +16,8 @@
 
 /* The checkpoint that would tell of the new timeline has not been made, and pg_rewind goes by it.
  */
-static void test_a_standby_that_somebody_promoted_is_rewound(void **state)
+TEST(test_a_standby_that_somebody_promoted_is_rewound)
 {
-    (void)state;
     sql(b, "INSERT INTO t SELECT generate_series(1, 1000)", NULL, 0);
     WAIT_FOR(a, a->facts.replayed_lsn >= sql_lsn(b, "SELECT pg_current_wal_lsn()"));
     WAIT_FOR(a, a->local->job_first == NULL);      /* None is about to make the file again. */
@@ -44,14 +43,13 @@ static void on_load_done(void *owner, const struct run_result *result)
 }
 
 /* pg_rewind has connected to its source when it sees that it cannot do its work. */
-static void test_a_rewind_that_is_refused_leaves_the_database_whole(void **state)
+TEST(test_a_rewind_that_is_refused_leaves_the_database_whole)
 {
     char path[TEST_PATH_SIZE];
     char hidden[TEST_PATH_SIZE];
     char name[64];
     struct pg_action rewind;
 
-    (void)state;
     do_simple(a, PG_ACTION_CUT, 0);
     do_simple(a, PG_ACTION_PROMOTE, 6);
     sql(a, "INSERT INTO t SELECT generate_series(1, 1000)", NULL, 0);
@@ -73,7 +71,7 @@ static void set_pg_rewind(struct node_under_test *node, const char *program)
 }
 
 /* It is tried again, and does not count against the data. */
-static void test_a_rewind_that_the_source_ends_has_only_failed(void **state)
+TEST(test_a_rewind_that_the_source_ends_has_only_failed)
 {
     static const char *const commands[] = {
         "echo \"SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
@@ -83,7 +81,6 @@ static void test_a_rewind_that_the_source_ends_has_only_failed(void **state)
     };
     char script[TEST_PATH_SIZE];
 
-    (void)state;
     test_path(script, a->dir, "pg_rewind.sh");
     set_pg_rewind(a, script);
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
@@ -101,14 +98,13 @@ static void test_a_rewind_that_the_source_ends_has_only_failed(void **state)
 }
 
 /* pg_rewind takes the files of the source, and the record is one of them. */
-static void test_a_rewind_that_breaks_off_leaves_no_database(void **state)
+TEST(test_a_rewind_that_breaks_off_leaves_no_database)
 {
     static const char *const commands[] = {
         ": >$DATA/pgbaton.record", "cp $SOURCE/pgbaton.record $DATA"};
     const struct pg_record record = a->local->record;
     char script[TEST_PATH_SIZE];
 
-    (void)state;
     test_path(script, a->dir, "pg_rewind.sh");
     set_pg_rewind(a, script);
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
@@ -134,7 +130,7 @@ static void test_a_rewind_that_breaks_off_leaves_no_database(void **state)
 }
 
 /* The owner would start a server at once, and believe where its WAL ends. */
-static void test_a_rewind_that_is_cancelled_leaves_no_database(void **state)
+TEST(test_a_rewind_that_is_cancelled_leaves_no_database)
 {
     static const char text[] = "#!/bin/sh\necho need to copy 9 MB >&2\nexec sleep 600\n";
     const struct pg_action rewind = towards(PG_ACTION_REWIND, b);
@@ -142,7 +138,6 @@ static void test_a_rewind_that_is_cancelled_leaves_no_database(void **state)
     char script[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     test_path(script, a->dir, "pg_rewind.sh");
     test_ok(file_replace(script, text, strlen(text), 0755, &err), &err);
     set_pg_rewind(a, script);
@@ -162,7 +157,7 @@ static void test_a_rewind_that_is_cancelled_leaves_no_database(void **state)
  * What the source writes while pg_rewind works is needed for consistency, and only streaming
  * brings it: the standby is pointed at its upstream before it accepts connections.
  */
-static void test_a_rewind_under_load_becomes_consistent_by_streaming(void **state)
+TEST(test_a_rewind_under_load_becomes_consistent_by_streaming)
 {
     static const struct run_events load_events = {.done = on_load_done};
     static struct run_spec spec;
@@ -172,7 +167,6 @@ static void test_a_rewind_under_load_becomes_consistent_by_streaming(void **stat
     const char *words = "INSERT INTO t SELECT generate_series(1, 50);\n";
     struct err err;
 
-    (void)state;
     test_path(script, folder, "load.sql");
     test_ok(file_replace(script, words, strlen(words), 0644, &err), &err);
     run_spec_init(&spec);
@@ -202,12 +196,11 @@ static void test_a_rewind_under_load_becomes_consistent_by_streaming(void **stat
     WAIT_FOR(b, ended);
 }
 
-static void test_a_stop_cancels_a_clone_and_leaves_it_partial(void **state)
+TEST(test_a_stop_cancels_a_clone_and_leaves_it_partial)
 {
     struct pg_action clone = towards(PG_ACTION_CLONE, b);
     struct pg_action stop = new_action(PG_ACTION_STOP);
 
-    (void)state;
     clone.is_reinit = true; /* Any other clone brings the old files back. */
     do_stop(a, PG_STOP_IMMEDIATE);
     stop.stop = PG_STOP_IMMEDIATE;
@@ -223,12 +216,11 @@ static void test_a_stop_cancels_a_clone_and_leaves_it_partial(void **state)
     assert_int_equal(a->facts.record.marker_epoch, 5);
 }
 
-static void test_a_rewind_that_cannot_reach_its_source_changes_nothing(void **state)
+TEST(test_a_rewind_that_cannot_reach_its_source_changes_nothing)
 {
     struct pg_action action = towards(PG_ACTION_REWIND, b);
     const uint64_t id = a->facts.record.data_dir_id;
 
-    (void)state;
     action.upstream.port = 1;
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
     assert_true(text_starts_with(a->done.text, "could not connect"));
@@ -237,12 +229,11 @@ static void test_a_rewind_that_cannot_reach_its_source_changes_nothing(void **st
     assert_false(a->facts.record.partial);
 }
 
-static void test_a_rewind_for_an_older_timeline_of_its_source_changes_nothing(void **state)
+TEST(test_a_rewind_for_an_older_timeline_of_its_source_changes_nothing)
 {
     struct pg_action action = towards(PG_ACTION_REWIND, b);
     const uint64_t id = a->facts.record.data_dir_id;
 
-    (void)state;
     action.upstream.timeline--;
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
     assert_true(text_starts_with(a->done.text, "the source was promoted again"));
@@ -250,28 +241,12 @@ static void test_a_rewind_for_an_older_timeline_of_its_source_changes_nothing(vo
     assert_int_equal(a->facts.record.data_dir_id, id);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     make_standby();
     switch_over(5);
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_a_standby_that_somebody_promoted_is_rewound),
-        cmocka_unit_test(test_a_rewind_that_is_refused_leaves_the_database_whole),
-        cmocka_unit_test(test_a_rewind_that_the_source_ends_has_only_failed),
-        cmocka_unit_test(test_a_rewind_that_breaks_off_leaves_no_database),
-        cmocka_unit_test(test_a_rewind_that_is_cancelled_leaves_no_database),
-        cmocka_unit_test(test_a_rewind_under_load_becomes_consistent_by_streaming),
-        cmocka_unit_test(test_a_stop_cancels_a_clone_and_leaves_it_partial),
-        cmocka_unit_test(test_a_rewind_that_cannot_reach_its_source_changes_nothing),
-        cmocka_unit_test(test_a_rewind_for_an_older_timeline_of_its_source_changes_nothing),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

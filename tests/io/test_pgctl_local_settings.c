@@ -25,18 +25,18 @@
 #include "tests/lib/found.h"
 #include "tests/lib/query.h"
 
+STORY(set_up_nodes);
+
 /* A server that has just gone has the number 0, which to kill() is the daemon and its group. */
-static void test_who_is_not_there_is_not_signalled(void **state)
+TEST(test_who_is_not_there_is_not_signalled)
 {
-    (void)state;
     assert_false(proc_signal(0, 0));
     assert_false(proc_signal(-1, 0));
     assert_true(proc_signal(getpid(), 0));
 }
 
-static void test_an_empty_directory_is_seen_as_empty(void **state)
+TEST(test_an_empty_directory_is_seen_as_empty)
 {
-    (void)state;
     WAIT_FOR(a, a->has_facts && a->facts.guard_ok && a->facts.run == PG_RUN_STOPPED);
     WAIT_FOR(a, a->facts.data == PG_DATA_EMPTY);
     assert_int_equal(a->facts.system_identifier, 0);
@@ -44,23 +44,21 @@ static void test_an_empty_directory_is_seen_as_empty(void **state)
     assert_false(a->facts.crashed);
 }
 
-static void test_nothing_can_be_started_in_an_empty_directory(void **state)
+TEST(test_nothing_can_be_started_in_an_empty_directory)
 {
     const struct pg_action action = new_action(PG_ACTION_START_STANDBY);
 
-    (void)state;
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
     assert_string_equal(a->done.text, "the data directory is empty: nothing to start");
 }
 
-static void test_a_failed_initdb_leaves_no_password_behind(void **state)
+TEST(test_a_failed_initdb_leaves_no_password_behind)
 {
     const struct pg_action action = new_action(PG_ACTION_INITDB);
     const struct node **options = &a->file.conf.bootstrap.initdb;
     const struct node *right = *options;
     struct node *wrong = tree_list(&a->file.tree);
 
-    (void)state;
     tree_append(wrong, tree_string(&a->file.tree, "no-such-option"));
     *options = wrong;
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
@@ -78,12 +76,11 @@ static void change_first_line(const char *line)
 }
 
 /* With it the cluster would have a data directory, and never a server. */
-static void test_a_new_cluster_is_not_made_with_wrong_access_lines(void **state)
+TEST(test_a_new_cluster_is_not_made_with_wrong_access_lines)
 {
     const struct pg_action action = new_action(PG_ACTION_INITDB);
     const char *right = first_line;
 
-    (void)state;
     change_first_line("hots replication repl 127.0.0.1/32 trust");
     assert_int_equal(run_action(a, &action), PG_RESULT_FAILED);
     assert_non_null(strstr(a->done.text, "would not start: invalid connection type \"hots\""));
@@ -91,9 +88,8 @@ static void test_a_new_cluster_is_not_made_with_wrong_access_lines(void **state)
     change_first_line(right);
 }
 
-static void test_initdb_makes_a_directory_with_a_record(void **state)
+TEST(test_initdb_makes_a_directory_with_a_record)
 {
-    (void)state;
     /* As a settings file for another version has it. */
     configure(
         a, "{\"postgresql\": {\"parameters\": {\"wal_keep_segments\": 8, \"no_such_name\": 1,"
@@ -113,74 +109,19 @@ static void test_initdb_makes_a_directory_with_a_record(void **state)
     assert_false(has_file(a, "raft/partial"));
 }
 
-/* The lab has set it: the daemon's own locale is that of a cluster that is given none. */
-static void test_a_new_cluster_sorts_as_the_environment_says(void **state)
-{
-    (void)state;
-    assert_sql(a, "SELECT datcollate FROM pg_database WHERE datname = 'postgres'", "C.UTF-8");
-    assert_sql(a, "SELECT datctype FROM pg_database WHERE datname = 'template1'", "C.UTF-8");
-}
-
-/* Of 1 GB they would end every server that reads them. Since 16 PostgreSQL has its own limit. */
-static void test_not_everybody_may_write_messages_into_the_wal_with_the_limit(void **state)
-{
-    static const char *const databases[] = {"postgres", "template1", "copy"};
-    char cell[8];
-
-    (void)state;
-    sql(a, "CREATE DATABASE copy TEMPLATE template0", NULL, 0);
-    for (size_t i = 0; i < ARRAY_SIZE(databases); i++) {
-        query_run_in(
-            databases[i], a->port,
-            "SELECT bool_or(has_function_privilege('public', oid, 'execute'))"
-            " FROM pg_proc WHERE prosrc LIKE 'pg_logical_emit_message%'",
-            cell, sizeof cell);
-        assert_string_equal(cell, TEST_POSTGRES_MAJOR < 16 ? "f" : "t");
-    }
-    sql(a, "DROP DATABASE copy", NULL, 0);
-    assert_int_equal(count_in_log("any user who can log in can crash all servers"), 0);
-}
-
-static void test_that_everybody_may_write_such_messages_is_told(void **state)
-{
-    const int warnings = TEST_POSTGRES_MAJOR < 16 ? 1 : 0;
-
-    (void)state;
-    sql(a,
-        "CREATE FUNCTION pg_catalog.pg_logical_emit_message(boolean, text, name) RETURNS pg_lsn"
-        " LANGUAGE sql AS 'SELECT NULL::pg_lsn'",
-        NULL, 0);
-    log_text[0] = '\0';
-    a->file.conf.bootstrap.limit_logical_messages = true;
-    a->local->rights->checked = false;
-    sql(a,
-        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pgbaton'",
-        NULL, 0);
-    WAIT_SQL(
-        a,
-        "SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name = 'pgbaton'"
-        " AND usename = 'postgres'",
-        "t");
-    WAIT_FOR(a, a->facts.sql_ok);
-    WAIT_FOR(a, count_in_log("any user who can log in can crash all servers") == warnings);
-    sql(a, "DROP FUNCTION pg_logical_emit_message(boolean, text, name)", NULL, 0);
-}
-
-static void test_a_second_initdb_is_refused(void **state)
+TEST(test_a_second_initdb_is_refused)
 {
     const struct pg_action action = new_action(PG_ACTION_INITDB);
 
-    (void)state;
     assert_int_equal(run_action(a, &action), PG_RESULT_REFUSED);
     assert_int_equal(a->facts.data, PG_DATA_VALID);
 }
 
 /* The settings name a role that is not there at first, as after a restored backup. */
-static void test_a_writable_start_ends_with_the_marker(void **state)
+TEST(test_a_writable_start_ends_with_the_marker)
 {
     struct pg_action start = new_action(PG_ACTION_START_PRIMARY);
 
-    (void)state;
     change_superuser(a, "stranger");
     start.epoch = 1;
     local_start(a->local, &start);
@@ -201,9 +142,58 @@ static void test_a_writable_start_ends_with_the_marker(void **state)
     sql(a, "DROP ROLE stranger", NULL, 0);
 }
 
-static void test_bootstrap_makes_roles_and_runs_the_command(void **state)
+/* The lab has set it: the daemon's own locale is that of a cluster that is given none. */
+TEST(test_a_new_cluster_sorts_as_the_environment_says)
 {
-    (void)state;
+    assert_sql(a, "SELECT datcollate FROM pg_database WHERE datname = 'postgres'", "C.UTF-8");
+    assert_sql(a, "SELECT datctype FROM pg_database WHERE datname = 'template1'", "C.UTF-8");
+}
+
+/* Of 1 GB they would end every server that reads them. Since 16 PostgreSQL has its own limit. */
+TEST(test_not_everybody_may_write_messages_into_the_wal_with_the_limit)
+{
+    static const char *const databases[] = {"postgres", "template1", "copy"};
+    char cell[8];
+
+    sql(a, "CREATE DATABASE copy TEMPLATE template0", NULL, 0);
+    for (size_t i = 0; i < ARRAY_SIZE(databases); i++) {
+        query_run_in(
+            databases[i], a->port,
+            "SELECT bool_or(has_function_privilege('public', oid, 'execute'))"
+            " FROM pg_proc WHERE prosrc LIKE 'pg_logical_emit_message%'",
+            cell, sizeof cell);
+        assert_string_equal(cell, TEST_POSTGRES_MAJOR < 16 ? "f" : "t");
+    }
+    sql(a, "DROP DATABASE copy", NULL, 0);
+    assert_int_equal(count_in_log("any user who can log in can crash all servers"), 0);
+}
+
+TEST(test_that_everybody_may_write_such_messages_is_told)
+{
+    const int warnings = TEST_POSTGRES_MAJOR < 16 ? 1 : 0;
+
+    sql(a,
+        "CREATE FUNCTION pg_catalog.pg_logical_emit_message(boolean, text, name) RETURNS pg_lsn"
+        " LANGUAGE sql AS 'SELECT NULL::pg_lsn'",
+        NULL, 0);
+    log_text[0] = '\0';
+    a->file.conf.bootstrap.limit_logical_messages = true;
+    a->local->rights->checked = false;
+    sql(a,
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pgbaton'",
+        NULL, 0);
+    WAIT_SQL(
+        a,
+        "SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name = 'pgbaton'"
+        " AND usename = 'postgres'",
+        "t");
+    WAIT_FOR(a, a->facts.sql_ok);
+    WAIT_FOR(a, count_in_log("any user who can log in can crash all servers") == warnings);
+    sql(a, "DROP FUNCTION pg_logical_emit_message(boolean, text, name)", NULL, 0);
+}
+
+TEST(test_bootstrap_makes_roles_and_runs_the_command)
+{
     do_simple(a, PG_ACTION_BOOTSTRAP_SQL, 0);
     assert_sql(a, "SELECT rolreplication FROM pg_roles WHERE rolname = 'repl'", "t");
     assert_sql(a, "SELECT rolcreatedb FROM pg_roles WHERE rolname = 'app'", "t");
@@ -221,9 +211,8 @@ static void test_bootstrap_makes_roles_and_runs_the_command(void **state)
 }
 
 /* With a standby that is not there every write would hang. */
-static void test_alter_system_does_not_override_the_daemon(void **state)
+TEST(test_alter_system_does_not_override_the_daemon)
 {
-    (void)state;
     sql(a, "ALTER SYSTEM SET synchronous_standby_names = '*'", NULL, 0);
     sql(a, "ALTER SYSTEM SET hba_file = '/nowhere'", NULL, 0);
     reload_with(a, "{\"postgresql\": {\"parameters\": {\"data_directory\": \"/nowhere\"}}}");
@@ -236,9 +225,8 @@ static void test_alter_system_does_not_override_the_daemon(void **state)
 
 #if TEST_POSTGRES_MAJOR < 16 /* Later versions have no such parameter. */
 /* A file of this name would promote a standby past the guard, as soon as anybody makes it. */
-static void test_alter_system_gives_no_server_a_trigger_file(void **state)
+TEST(test_alter_system_gives_no_server_a_trigger_file)
 {
-    (void)state;
     sql(a, "ALTER SYSTEM SET work_mem = '5MB'", NULL, 0);
     sql(a, "ALTER SYSTEM SET promote_trigger_file = '/tmp/x'", NULL, 0);
     sql(a, "SELECT pg_reload_conf()", NULL, 0);
@@ -249,9 +237,8 @@ static void test_alter_system_gives_no_server_a_trigger_file(void **state)
 }
 #endif
 
-static void test_parameters_that_postgresql_refuses_are_left_out(void **state)
+TEST(test_parameters_that_postgresql_refuses_are_left_out)
 {
-    (void)state;
     reload_with(
         a, "{\"postgresql\": {\"parameters\": {\"no_such_name\": 1, \"work_mem\": \"much\","
            " \"is_superuser\": \"on\", \"zero_damaged_pages\": \"on\", \"my.own\": \"x\","
@@ -268,12 +255,11 @@ static void test_parameters_that_postgresql_refuses_are_left_out(void **state)
 }
 
 /* Settings of another product have dozens of them. */
-static void test_any_number_of_parameters_may_be_refused(void **state)
+TEST(test_any_number_of_parameters_may_be_refused)
 {
     char json[4096];
     struct text text;
 
-    (void)state;
     text_init(&text, json, sizeof json);
     text_add(&text, "{\"postgresql\": {\"parameters\": {\"work_mem\": \"6MB\"");
     for (uint32_t i = 0; i < 100; i++) {
@@ -320,9 +306,8 @@ static void check(const char *dynamic_json)
     check_while(dynamic_json, false);
 }
 
-static void test_a_change_that_another_one_overtakes_is_not_judged(void **state)
+TEST(test_a_change_that_another_one_overtakes_is_not_judged)
 {
-    (void)state;
     check_while("{\"postgresql\": {\"parameters\": {\"work_mem\": \"6MB\"}}}", true);
     assert_string_equal(reasons, "nobody knows");
     configure(a, "{}");
@@ -331,7 +316,7 @@ static void test_a_change_that_another_one_overtakes_is_not_judged(void **state)
 /* Since version 16 PostgreSQL names the line. */
 #define OF_IDENT (TEST_POSTGRES_MAJOR < 16 ? "pg_ident: " : "pg_ident, line 1: ")
 
-static void test_what_postgresql_would_not_start_with_is_refused(void **state)
+TEST(test_what_postgresql_would_not_start_with_is_refused)
 {
     static const struct {
         const char *postgresql;
@@ -369,7 +354,6 @@ static void test_what_postgresql_would_not_start_with_is_refused(void **state)
          " 'parameters': {'no_such_name': 1, 'ssl': 'on'}",                               {"pg_hba, line 1: ", OF_IDENT, "parameters.no_such_name: ", "parameters.ssl: "}},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char json[1024];
 
@@ -392,14 +376,13 @@ static void test_what_postgresql_would_not_start_with_is_refused(void **state)
 }
 
 /* The settings are the same as before, and what they name has come. */
-static void test_a_refused_setting_is_tried_again_with_each_reload(void **state)
+TEST(test_a_refused_setting_is_tried_again_with_each_reload)
 {
     static const char settings[] =
         "{\"postgresql\": {\"parameters\": {\"include\": \"later.conf\"}}}";
     char path[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     reload_with(a, settings);
     assert_false(file_has(a, "postgresql.conf", "later.conf"));
     test_path(path, a->data, "later.conf");
@@ -411,12 +394,11 @@ static void test_a_refused_setting_is_tried_again_with_each_reload(void **state)
 }
 
 /* An upgrade of its package takes one of them away for a moment. */
-static void test_a_server_that_had_libraries_does_not_go_on_without_them(void **state)
+TEST(test_a_server_that_had_libraries_does_not_go_on_without_them)
 {
     static char settings[2 * TEST_PATH_SIZE];
     char library[TEST_PATH_SIZE];
 
-    (void)state;
     test_path(library, a->dir, "audit.so");
     assert_int_equal(symlink(TEST_POSTGRES "/lib/auto_explain.so", library), 0);
     (void)snprintf(
@@ -434,13 +416,12 @@ static void test_a_server_that_had_libraries_does_not_go_on_without_them(void **
 }
 
 /* Without TLS it would take passwords in clear text, or be the primary for no client. */
-static void test_a_server_that_had_tls_does_not_go_on_without_it(void **state)
+TEST(test_a_server_that_had_tls_does_not_go_on_without_it)
 {
     static const char settings[] = "{\"postgresql\": {\"parameters\": {\"ssl\": \"on\"}}}";
     char command[2 * TEST_PATH_SIZE];
     char key[TEST_PATH_SIZE];
 
-    (void)state;
     (void)snprintf(
         command, sizeof command,
         "cd %s && openssl req -x509 -newkey ed25519 -nodes -subj /CN=a -keyout server.key"
@@ -461,9 +442,8 @@ static void test_a_server_that_had_tls_does_not_go_on_without_it(void **state)
     assert_int_equal(unlink(key), 0);
 }
 
-static void test_a_restore_command_without_its_program_is_told(void **state)
+TEST(test_a_restore_command_without_its_program_is_told)
 {
-    (void)state;
     reload_with(
         a, "{\"postgresql\": {\"recovery_conf\": {\"restore_command\": \"no-such-program %f\"}}}");
     assert_non_null(strstr(
@@ -477,10 +457,32 @@ static void test_a_restore_command_without_its_program_is_told(void **state)
     reload_with(a, "{}");
 }
 
-/* They may be right on the node where they were decided, and wrong here. */
-static void test_refused_settings_that_were_decided_stay_as_they_were(void **state)
+/* A pause and the like change the cluster's configuration, but nothing for PostgreSQL. */
+TEST(test_on_reload_needs_a_change_or_a_person)
 {
-    (void)state;
+    static const char script[] = "#!/bin/sh\n: >$(dirname $0)/reload.$3\n";
+    char path[TEST_PATH_SIZE];
+    struct err err;
+
+    test_path(path, a->dir, "callback.sh");
+    test_ok(file_replace(path, script, sizeof script - 1, 0755, &err), &err);
+    reload_with(a, "{\"postgresql\": {\"parameters\": {\"work_mem\": \"5MB\"}}}");
+    local_callback(a->local, PG_CALLBACK_RELOAD, "primary", "change");
+    WAIT_FOR(a, has_file(a, "reload.change"));
+    reload_with(a, "{\"postgresql\": {\"parameters\": {\"work_mem\": \"5MB\"}}, \"ttl\": 7}");
+    local_callback(a->local, PG_CALLBACK_RELOAD, "primary", "nothing");
+    local_callback(a->local, PG_CALLBACK_ROLE_CHANGE, "primary", "role");
+    WAIT_FOR(a, has_file(a, "reload.role"));
+    local_ask_reload(a->local);
+    local_callback(a->local, PG_CALLBACK_RELOAD, "primary", "person");
+    WAIT_FOR(a, has_file(a, "reload.person"));
+    assert_false(has_file(a, "reload.nothing"));
+    reload_with(a, "{}");
+}
+
+/* They may be right on the node where they were decided, and wrong here. */
+TEST(test_refused_settings_that_were_decided_stay_as_they_were)
+{
     reload_with(
         a, "{\"postgresql\": {\"parameters\": {\"shared_buffers\": \"64MB\"},"
            " \"pg_hba\": [\"local all all trust\", \"host all all 127.0.0.1/32 trust\","
@@ -499,9 +501,8 @@ static void test_refused_settings_that_were_decided_stay_as_they_were(void **sta
     WAIT_FOR(a, !a->facts.pending_restart);
 }
 
-static void test_a_changed_parameter_of_the_command_line_waits_for_a_restart(void **state)
+TEST(test_a_changed_parameter_of_the_command_line_waits_for_a_restart)
 {
-    (void)state;
     WAIT_FOR(a, !a->facts.pending_restart);
     reload_with(a, "{\"postgresql\": {\"parameters\": {\"max_connections\": 150}}}");
     WAIT_FOR(a, a->facts.pending_restart);
@@ -512,9 +513,8 @@ static void test_a_changed_parameter_of_the_command_line_waits_for_a_restart(voi
     WAIT_FOR(a, !a->facts.pending_restart);
 }
 
-static void test_our_defaults_give_way_to_settings(void **state)
+TEST(test_our_defaults_give_way_to_settings)
 {
-    (void)state;
     assert_sql(a, "SHOW recovery_init_sync_method", files_syncfs_reports() ? "syncfs" : "fsync");
     reload_with(
         a, "{\"postgresql\": {\"parameters\": {\"recovery_init_sync_method\": \"fsync\","
@@ -526,9 +526,8 @@ static void test_our_defaults_give_way_to_settings(void **state)
 }
 
 /* It would be too late when it is promoted, or started again as a standby. */
-static void test_parameters_of_the_other_role_are_asked_about_too(void **state)
+TEST(test_parameters_of_the_other_role_are_asked_about_too)
 {
-    (void)state;
     log_text[0] = '\0';
     has_strange_names = true;
     change_superuser(a, "postgres");
@@ -541,13 +540,12 @@ static void test_parameters_of_the_other_role_are_asked_about_too(void **state)
     change_superuser(a, "postgres");
 }
 
-static void test_a_query_that_new_settings_overtake_is_not_believed_for_long(void **state)
+TEST(test_a_query_that_new_settings_overtake_is_not_believed_for_long)
 {
     uint64_t stopped_ms;
     char cell[16];
     pid_t session;
 
-    (void)state;
     reload_with(a, "{\"postgresql\": {\"parameters\": {\"max_connections\": 150}}}");
     WAIT_FOR(a, a->facts.pending_restart);
     sql(a, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pgbaton'", cell,
@@ -562,7 +560,7 @@ static void test_a_query_that_new_settings_overtake_is_not_believed_for_long(voi
     WAIT_FOR(a, !a->facts.pending_restart);
 }
 
-static void test_a_callback_is_told_action_role_and_scope(void **state)
+TEST(test_a_callback_is_told_action_role_and_scope)
 {
     static const char script[] = "#!/bin/sh\necho \"$@\" >$(dirname $0)/callback.out.new\n"
                                  "mv $(dirname $0)/callback.out.new $(dirname $0)/callback.out\n";
@@ -570,7 +568,6 @@ static void test_a_callback_is_told_action_role_and_scope(void **state)
     char text[128];
     struct err err;
 
-    (void)state;
     test_path(path, a->dir, "callback.sh");
     test_ok(file_replace(path, script, sizeof script - 1, 0755, &err), &err);
     local_callback(a->local, PG_CALLBACK_ROLE_CHANGE, "primary", "story");
@@ -580,31 +577,7 @@ static void test_a_callback_is_told_action_role_and_scope(void **state)
     assert_string_equal(text, "on_role_change primary story\n");
 }
 
-/* A pause and the like change the cluster's configuration, but nothing for PostgreSQL. */
-static void test_on_reload_needs_a_change_or_a_person(void **state)
-{
-    static const char script[] = "#!/bin/sh\n: >$(dirname $0)/reload.$3\n";
-    char path[TEST_PATH_SIZE];
-    struct err err;
-
-    (void)state;
-    test_path(path, a->dir, "callback.sh");
-    test_ok(file_replace(path, script, sizeof script - 1, 0755, &err), &err);
-    reload_with(a, "{\"postgresql\": {\"parameters\": {\"work_mem\": \"5MB\"}}}");
-    local_callback(a->local, PG_CALLBACK_RELOAD, "primary", "change");
-    WAIT_FOR(a, has_file(a, "reload.change"));
-    reload_with(a, "{\"postgresql\": {\"parameters\": {\"work_mem\": \"5MB\"}}, \"ttl\": 7}");
-    local_callback(a->local, PG_CALLBACK_RELOAD, "primary", "nothing");
-    local_callback(a->local, PG_CALLBACK_ROLE_CHANGE, "primary", "role");
-    WAIT_FOR(a, has_file(a, "reload.role"));
-    local_ask_reload(a->local);
-    local_callback(a->local, PG_CALLBACK_RELOAD, "primary", "person");
-    WAIT_FOR(a, has_file(a, "reload.person"));
-    assert_false(has_file(a, "reload.nothing"));
-    reload_with(a, "{}");
-}
-
-static void test_a_callback_that_runs_may_finish_when_the_daemon_ends(void **state)
+TEST(test_a_callback_that_runs_may_finish_when_the_daemon_ends)
 {
     static const char script[] = "#!/bin/sh\ncd $(dirname $0) && touch callback.begun\n"
                                  "while [ ! -e callback.go ]; do sleep 0.02; done\n"
@@ -612,7 +585,6 @@ static void test_a_callback_that_runs_may_finish_when_the_daemon_ends(void **sta
     char path[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     test_path(path, a->dir, "callback.sh");
     test_ok(file_replace(path, script, sizeof script - 1, 0755, &err), &err);
     local_callback(a->local, PG_CALLBACK_ROLE_CHANGE, "primary", "story");
@@ -625,44 +597,4 @@ static void test_a_callback_that_runs_may_finish_when_the_daemon_ends(void **sta
     conf_effective_destroy(a->effective);
     open_node(a);
     WAIT_FOR(a, a->has_facts && a->facts.guard_ok); /* Only the guard can stop the server. */
-}
-
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_who_is_not_there_is_not_signalled),
-        cmocka_unit_test(test_an_empty_directory_is_seen_as_empty),
-        cmocka_unit_test(test_nothing_can_be_started_in_an_empty_directory),
-        cmocka_unit_test(test_a_failed_initdb_leaves_no_password_behind),
-        cmocka_unit_test(test_a_new_cluster_is_not_made_with_wrong_access_lines),
-        cmocka_unit_test(test_initdb_makes_a_directory_with_a_record),
-        cmocka_unit_test(test_a_second_initdb_is_refused),
-        cmocka_unit_test(test_a_writable_start_ends_with_the_marker),
-        cmocka_unit_test(test_a_new_cluster_sorts_as_the_environment_says),
-        cmocka_unit_test(test_not_everybody_may_write_messages_into_the_wal_with_the_limit),
-        cmocka_unit_test(test_that_everybody_may_write_such_messages_is_told),
-        cmocka_unit_test(test_bootstrap_makes_roles_and_runs_the_command),
-        cmocka_unit_test(test_alter_system_does_not_override_the_daemon),
-#if TEST_POSTGRES_MAJOR < 16
-        cmocka_unit_test(test_alter_system_gives_no_server_a_trigger_file),
-#endif
-        cmocka_unit_test(test_parameters_that_postgresql_refuses_are_left_out),
-        cmocka_unit_test(test_any_number_of_parameters_may_be_refused),
-        cmocka_unit_test(test_a_change_that_another_one_overtakes_is_not_judged),
-        cmocka_unit_test(test_what_postgresql_would_not_start_with_is_refused),
-        cmocka_unit_test(test_a_refused_setting_is_tried_again_with_each_reload),
-        cmocka_unit_test(test_a_server_that_had_libraries_does_not_go_on_without_them),
-        cmocka_unit_test(test_a_server_that_had_tls_does_not_go_on_without_it),
-        cmocka_unit_test(test_a_restore_command_without_its_program_is_told),
-        cmocka_unit_test(test_on_reload_needs_a_change_or_a_person),
-        cmocka_unit_test(test_refused_settings_that_were_decided_stay_as_they_were),
-        cmocka_unit_test(test_a_changed_parameter_of_the_command_line_waits_for_a_restart),
-        cmocka_unit_test(test_our_defaults_give_way_to_settings),
-        cmocka_unit_test(test_parameters_of_the_other_role_are_asked_about_too),
-        cmocka_unit_test(test_a_query_that_new_settings_overtake_is_not_believed_for_long),
-        cmocka_unit_test(test_a_callback_is_told_action_role_and_scope),
-        cmocka_unit_test(test_a_callback_that_runs_may_finish_when_the_daemon_ends),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up_nodes);
 }

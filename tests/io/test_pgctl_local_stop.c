@@ -57,14 +57,13 @@ static void set_pg_controldata(const char *program)
 }
 
 /* The first time, pg_controldata takes longer than the stop waits between two looks. */
-static void test_a_fast_stop_does_not_wait_for_a_standby_that_hangs(void **state)
+TEST(test_a_fast_stop_does_not_wait_for_a_standby_that_hangs)
 {
     static const char text[] =
         "#!/bin/sh\nsleep 0.3\nexec " TEST_POSTGRES "/bin/pg_controldata \"$1\"\n";
     char script[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     test_path(script, b->dir, "pg_controldata.sh");
     test_ok(file_replace(script, text, strlen(text), 0755, &err), &err);
     set_pg_controldata(script);
@@ -99,13 +98,12 @@ static bool sees_unsent_wal(void)
  * this machine may be busy. One that is quick between two halts may have everything, and end the
  * stop, before the last of them.
  */
-static void test_a_fast_stop_waits_for_a_standby_that_still_receives(void **state)
+TEST(test_a_fast_stop_waits_for_a_standby_that_still_receives)
 {
     const struct pg_action stop = new_action(PG_ACTION_STOP);
     const pid_t receiver = stop_receiver();
     uint64_t written = 0;
 
-    (void)state;
     sql(b, "INSERT INTO t SELECT generate_series(1, 500000)", NULL, 0);
     WAIT_FOR(b, sees_unsent_wal());
     (void)has_written_more(&written); /* The point to begin from. */
@@ -126,12 +124,11 @@ static void test_a_fast_stop_waits_for_a_standby_that_still_receives(void **stat
     do_stop(a, PG_STOP_KILL);
 }
 
-static void test_a_fast_stop_does_not_wait_for_a_session_that_does_not_end(void **state)
+TEST(test_a_fast_stop_does_not_wait_for_a_session_that_does_not_end)
 {
     int result = 0;
     pid_t client;
 
-    (void)state;
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     WAIT_FOR(a, a->facts.sql_ok);
     client = query_start("postgres", a->port, "SELECT pg_sleep(600)");
@@ -142,13 +139,12 @@ static void test_a_fast_stop_does_not_wait_for_a_session_that_does_not_end(void 
 }
 
 /* Its checkpointer hangs, say. */
-static void test_a_fast_stop_gives_way_to_an_immediate_one(void **state)
+TEST(test_a_fast_stop_gives_way_to_an_immediate_one)
 {
     const struct pg_action fast = new_action(PG_ACTION_STOP);
     struct pg_action immediate = new_action(PG_ACTION_STOP);
     uint64_t lsn;
 
-    (void)state;
     immediate.stop = PG_STOP_IMMEDIATE;
     do_simple(b, PG_ACTION_START_PRIMARY, 13);
     sql(b, "INSERT INTO t VALUES (1)", NULL, 0);
@@ -183,14 +179,13 @@ static void remove_before_stop(void)
     assert_int_equal(unlink(path), 0);
 }
 
-static void test_a_stop_is_prepared_while_the_server_serves(void **state)
+TEST(test_a_stop_is_prepared_while_the_server_serves)
 {
     static const char writes[] = "#!/bin/sh\necho >$(dirname $0)/before_stop.out\n";
     struct pg_action stop = new_action(PG_ACTION_STOP);
     uint64_t lsn;
     uint64_t redo_lsn;
 
-    (void)state;
     set_before_stop(writes);
     sql(b, "INSERT INTO t VALUES (1)", NULL, 0);
     lsn = sql_lsn(b, "SELECT pg_current_wal_flush_lsn()");
@@ -210,12 +205,11 @@ static void test_a_stop_is_prepared_while_the_server_serves(void **state)
     do_simple(b, PG_ACTION_START_PRIMARY, 16);
 }
 
-static void test_a_preparation_gives_way_to_whatever_comes(void **state)
+TEST(test_a_preparation_gives_way_to_whatever_comes)
 {
     const struct pg_action prepare = new_action(PG_ACTION_PREPARE_STOP);
     const pid_t checkpointer = child(b, "checkpointer");
 
-    (void)state;
     assert_int_equal(kill(checkpointer, SIGSTOP), 0);
     local_start(b->local, &prepare);
     WAIT_FOR(b, waits_for_checkpoint(b));
@@ -224,12 +218,11 @@ static void test_a_preparation_gives_way_to_whatever_comes(void **state)
     assert_int_equal(kill(checkpointer, SIGCONT), 0);
 }
 
-static void test_a_preparation_ends_with_the_server(void **state)
+TEST(test_a_preparation_ends_with_the_server)
 {
     static const char hangs[] = "#!/bin/sh\necho >$(dirname $0)/before_stop.out\nexec sleep 1000\n";
     struct pg_action prepare = new_action(PG_ACTION_PREPARE_STOP);
 
-    (void)state;
     set_before_stop(hangs);
     local_start(b->local, &prepare);
     WAIT_FOR(b, has_file(b, "before_stop.out"));
@@ -260,9 +253,8 @@ static void assert_restart_is_refused(const char *dynamic_json, const char *why)
 }
 
 /* A trial has none, so it does not find this. */
-static void test_a_restart_that_the_slots_would_end_is_refused(void **state)
+TEST(test_a_restart_that_the_slots_would_end_is_refused)
 {
-    (void)state;
     configure(
         b, "{\"postgresql\": {\"parameters\": {\"wal_level\": \"logical\","
            " \"track_activity_query_size\": \"2kB\"}}}");
@@ -281,11 +273,10 @@ static void test_a_restart_that_the_slots_would_end_is_refused(void **state)
 }
 
 /* ALTER SYSTEM takes all of this, and PostgreSQL says nothing before it starts. */
-static void test_a_restart_that_alter_system_would_end_is_refused(void **state)
+TEST(test_a_restart_that_alter_system_would_end_is_refused)
 {
     struct pg_action prepare = new_action(PG_ACTION_PREPARE_STOP);
 
-    (void)state;
     sql(b, "ALTER SYSTEM SET shared_preload_libraries = 'auto_explain,pg_prewarm'", NULL, 0);
     assert_restart_is_refused("{}", "could not access file \"auto_explain,pg_prewarm\"");
     sql(b, "ALTER SYSTEM SET shared_preload_libraries = auto_explain, pg_prewarm", NULL, 0);
@@ -304,11 +295,10 @@ static void test_a_restart_that_alter_system_would_end_is_refused(void **state)
 }
 
 /* The next primary would have the same roles, and its daemon could not log in. */
-static void test_a_switchover_after_which_no_daemon_could_log_in_is_refused(void **state)
+TEST(test_a_switchover_after_which_no_daemon_could_log_in_is_refused)
 {
     struct pg_action prepare = new_action(PG_ACTION_PREPARE_STOP);
 
-    (void)state;
     query_run_as("tester", b->port, "ALTER ROLE postgres NOLOGIN", NULL, 0);
     assert_int_equal(run_action(b, &prepare), PG_RESULT_FAILED);
     assert_non_null(strstr(b->done.text, "needs a superuser \"postgres\" with LOGIN"));
@@ -328,11 +318,10 @@ static void test_a_switchover_after_which_no_daemon_could_log_in_is_refused(void
 }
 
 /* PostgreSQL calls that an error until it is restarted. */
-static void test_a_parameter_that_was_removed_refuses_no_restart(void **state)
+TEST(test_a_parameter_that_was_removed_refuses_no_restart)
 {
     struct pg_action prepare = new_action(PG_ACTION_PREPARE_STOP);
 
-    (void)state;
     assert_sql(
         b, "SELECT count(*) FROM pg_file_settings WHERE error ~ 'track_activity_query_size'", "1");
     prepare.restarts = true;
@@ -340,9 +329,8 @@ static void test_a_parameter_that_was_removed_refuses_no_restart(void **state)
 }
 
 /* Our own session would hold it up for ever. */
-static void test_a_smart_shutdown_by_hand_is_told_and_made_a_fast_one(void **state)
+TEST(test_a_smart_shutdown_by_hand_is_told_and_made_a_fast_one)
 {
-    (void)state;
     assert_int_equal(kill(postmaster(b), SIGTERM), 0);
     WAIT_FOR(b, b->facts.unfit == PG_UNFIT_SHUTTING);
     assert_int_equal(b->facts.run, PG_RUN_UP);
@@ -352,33 +340,14 @@ static void test_a_smart_shutdown_by_hand_is_told_and_made_a_fast_one(void **sta
     do_simple(b, PG_ACTION_START_PRIMARY, 19);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     sql(a, "CREATE ROLE tester SUPERUSER LOGIN", NULL, 0);
     make_standby();
     switch_over(10);
     do_stop(a, PG_STOP_FAST);
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_a_fast_stop_does_not_wait_for_a_standby_that_hangs),
-        cmocka_unit_test(test_a_fast_stop_waits_for_a_standby_that_still_receives),
-        cmocka_unit_test(test_a_fast_stop_does_not_wait_for_a_session_that_does_not_end),
-        cmocka_unit_test(test_a_fast_stop_gives_way_to_an_immediate_one),
-        cmocka_unit_test(test_a_stop_is_prepared_while_the_server_serves),
-        cmocka_unit_test(test_a_preparation_gives_way_to_whatever_comes),
-        cmocka_unit_test(test_a_preparation_ends_with_the_server),
-        cmocka_unit_test(test_a_restart_that_the_slots_would_end_is_refused),
-        cmocka_unit_test(test_a_restart_that_alter_system_would_end_is_refused),
-        cmocka_unit_test(test_a_switchover_after_which_no_daemon_could_log_in_is_refused),
-        cmocka_unit_test(test_a_parameter_that_was_removed_refuses_no_restart),
-        cmocka_unit_test(test_a_smart_shutdown_by_hand_is_told_and_made_a_fast_one),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

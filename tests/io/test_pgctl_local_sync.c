@@ -25,9 +25,8 @@
 #include "tests/lib/found.h"
 #include "tests/lib/query.h"
 
-static void test_commits_wait_for_the_standby_that_is_named(void **state)
+TEST(test_commits_wait_for_the_standby_that_is_named)
 {
-    (void)state;
     set_sync(b, (struct pg_sync){.holds = true}, "\"not_primary\"");
     set_sync(a, (struct pg_sync){.wanted = 1, .count = 1, .standbys = {{.name = "b"}}}, "\"b\"");
     assert_true(a->facts.sync_lsn > a->facts.marker_lsn);
@@ -38,23 +37,39 @@ static void test_commits_wait_for_the_standby_that_is_named(void **state)
 }
 
 /* A grantee is promoted only when it has them, and it has to log in to see that. */
-static void test_a_tenant_with_all_locks_does_not_keep_new_names_from_a_standby(void **state)
+TEST(test_a_tenant_with_all_locks_does_not_keep_new_names_from_a_standby)
 {
     const pid_t tenant = take_all_locks(b);
     int result = 0;
 
-    (void)state;
     set_sync(b, wait_for_standby("a"), "\"a\"");
     WAIT_FOR(b, has_ended(tenant, &result));
     set_sync(b, (struct pg_sync){.wanted = 0}, "");
 }
 
-static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
+/* Its last answer said that it streams. */
+TEST(test_a_standby_that_does_not_answer_is_told)
+{
+    char cell[16];
+    pid_t session;
+
+    sql(b, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pgbaton'", cell,
+        sizeof cell);
+    session = (pid_t)strtol(cell, NULL, 10);
+    assert_true(session > 0);
+    assert_int_equal(kill(postmaster(b), SIGSTOP), 0); /* So there is no other session either. */
+    assert_int_equal(kill(session, SIGSTOP), 0);
+    WAIT_FOR(b, strstr(b->facts.progress, "is not responding") != NULL);
+    assert_int_equal(kill(session, SIGCONT), 0);
+    assert_int_equal(kill(postmaster(b), SIGCONT), 0);
+    WAIT_FOR(b, b->facts.sql_ok && b->facts.progress[0] == '\0');
+}
+
+TEST(test_names_that_somebody_sets_in_a_file_are_set_back)
 {
     static const char *const words = "synchronous_standby_names was set to ''";
     uint64_t bypassed_lsn;
 
-    (void)state;
     set_sync(a, (struct pg_sync){.wanted = 1, .count = 1, .standbys = {{.name = "b"}}}, "\"b\"");
     log_text[0] = '\0';
     append(a, "postgresql.conf", "synchronous_standby_names = ''\n");
@@ -84,13 +99,12 @@ static void test_names_that_somebody_sets_in_a_file_are_set_back(void **state)
 }
 
 /* The loop does not run meanwhile, so the daemon's session reads the files only at the end. */
-static void test_names_that_the_session_of_the_daemon_never_sees_are_set_back(void **state)
+TEST(test_names_that_the_session_of_the_daemon_never_sees_are_set_back)
 {
     static const char priority[] = "SELECT max(sync_priority) FROM pg_stat_replication";
     const uint64_t end_ms = clock_boot_ms() + PATIENCE_MS;
     char answer[16] = "";
 
-    (void)state;
     set_sync(a, wait_for_standby("b"), "\"b\"");
     WAIT_FOR(
         a, !a->local->conf_files->needs_reload && !a->local->edits_running &&
@@ -106,9 +120,8 @@ static void test_names_that_the_session_of_the_daemon_never_sees_are_set_back(vo
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
-static void test_an_upstream_that_somebody_sets_in_a_file_is_set_back(void **state)
+TEST(test_an_upstream_that_somebody_sets_in_a_file_is_set_back)
 {
-    (void)state;
     log_text[0] = '\0';
     /* The reload alone has to cause this, and not the question that comes every few seconds. */
     WAIT_FOR(b, !b->local->conf_files->needs_reload && !b->local->edits_running);
@@ -119,9 +132,8 @@ static void test_an_upstream_that_somebody_sets_in_a_file_is_set_back(void **sta
     WAIT_FOR(b, text_equal(b->facts.receiver_state, "streaming"));
 }
 
-static void test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut(void **state)
+TEST(test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut)
 {
-    (void)state;
     /* If the last reload of the daemon met these lines, they would be comments at once. */
     WAIT_FOR(b, !b->local->conf_files->needs_reload && !b->local->edits_running);
     append(b, "postgresql.base.conf", "work_mem = 64 MB\nwrok_mem = 64MB\n");
@@ -141,9 +153,8 @@ static void test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut(void **
 }
 
 /* The session of the status query is older than these lines, and has come through the socket. */
-static void test_the_names_are_read_where_the_socket_is_closed_now(void **state)
+TEST(test_the_names_are_read_where_the_socket_is_closed_now)
 {
-    (void)state;
     reload_with(
         b, "{\"postgresql\": {\"pg_hba\": [\"host all all 127.0.0.1/32 trust\","
            " \"host replication all 127.0.0.1/32 trust\"]}}");
@@ -153,14 +164,13 @@ static void test_the_names_are_read_where_the_socket_is_closed_now(void **state)
 }
 
 /* The role for replication was dropped, say, and the commits are not to go on alone. */
-static void test_that_every_commit_waits_is_told(void **state)
+TEST(test_that_every_commit_waits_is_told)
 {
     struct pg_sync strict = wait_for_standby("c");
     int result = 0;
     pid_t client;
     pid_t sender;
 
-    (void)state;
     strict.strict = true;
     set_sync(a, strict, "\"c\"");
     sql(b, "SELECT pg_wal_replay_pause()", NULL, 0);
@@ -189,7 +199,7 @@ static void test_that_every_commit_waits_is_told(void **state)
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
-static void test_commits_that_did_not_wait_are_counted(void **state)
+TEST(test_commits_that_did_not_wait_are_counted)
 {
     static const char insert[] = "SET synchronous_commit = on; INSERT INTO alone DEFAULT VALUES";
     const uint64_t before = a->facts.unconfirmed_commits;
@@ -197,7 +207,6 @@ static void test_commits_that_did_not_wait_are_counted(void **state)
     pid_t clients[2];
     int result = 0;
 
-    (void)state;
     set_sync(a, wait_for_standby("b"), "\"b\"");
     assert_int_equal(kill(sender, SIGSTOP), 0);
     clients[0] = query_start("postgres", a->port, insert);
@@ -218,34 +227,14 @@ static void test_commits_that_did_not_wait_are_counted(void **state)
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
-/* Its last answer said that it streams. */
-static void test_a_standby_that_does_not_answer_is_told(void **state)
-{
-    char cell[16];
-    pid_t session;
-
-    (void)state;
-    sql(b, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pgbaton'", cell,
-        sizeof cell);
-    session = (pid_t)strtol(cell, NULL, 10);
-    assert_true(session > 0);
-    assert_int_equal(kill(postmaster(b), SIGSTOP), 0); /* So there is no other session either. */
-    assert_int_equal(kill(session, SIGSTOP), 0);
-    WAIT_FOR(b, strstr(b->facts.progress, "is not responding") != NULL);
-    assert_int_equal(kill(session, SIGCONT), 0);
-    assert_int_equal(kill(postmaster(b), SIGCONT), 0);
-    WAIT_FOR(b, b->facts.sql_ok && b->facts.progress[0] == '\0');
-}
-
 /* When it goes on, it may acknowledge by the names that it knows. */
-static void test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect(void **state)
+TEST(test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect)
 {
     struct pg_sync sync = wait_for_standby("c");
     uint64_t shown_ms;
     char cell[16];
     pid_t sender;
 
-    (void)state;
     set_sync(a, wait_for_standby("b"), "\"b\"");
     sql(a, "SELECT pid FROM pg_stat_replication", cell, sizeof cell);
     sender = (pid_t)strtol(cell, NULL, 10);
@@ -262,13 +251,12 @@ static void test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect(void **st
     WAIT_SQL(a, "SELECT state FROM pg_stat_replication", "streaming");
 }
 
-static void test_a_commit_that_waits_already_is_released_by_the_new_names(void **state)
+TEST(test_a_commit_that_waits_already_is_released_by_the_new_names)
 {
     const pid_t writer = child(a, "background writer");
     int result = 0;
     pid_t client;
 
-    (void)state;
     /* So the standby answers only when it gets something, and the server writes nothing by itself.
      */
     assert_int_equal(kill(writer, SIGSTOP), 0);
@@ -286,12 +274,11 @@ static void test_a_commit_that_waits_already_is_released_by_the_new_names(void *
 }
 
 /* Clients that gave up and came again have all of them, each with a commit that waits. */
-static void test_commits_that_wait_are_released_even_if_they_have_all_connections(void **state)
+TEST(test_commits_that_wait_are_released_even_if_they_have_all_connections)
 {
     int result = -1;
     pid_t client;
 
-    (void)state;
     set_sync(a, wait_for_standby("c"), "\"c\"");
     client = query_start("postgres", a->port, "SET synchronous_commit = on; CREATE TABLE crowd ()");
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", "1");
@@ -305,11 +292,10 @@ static void test_commits_that_wait_are_released_even_if_they_have_all_connection
 
 /* Whether commits wait at all is a flag of the checkpointer, and it may have read the empty value.
  */
-static void test_names_count_again_only_when_the_checkpointer_has_them(void **state)
+TEST(test_names_count_again_only_when_the_checkpointer_has_them)
 {
     const pid_t checkpointer = child(a, "checkpointer");
 
-    (void)state;
     set_sync(a, wait_for_standby("b"), "\"b\"");
     assert_int_equal(kill(checkpointer, SIGSTOP), 0);
     sql(a, "ALTER SYSTEM SET synchronous_standby_names = ''", NULL, 0);
@@ -321,11 +307,10 @@ static void test_names_count_again_only_when_the_checkpointer_has_them(void **st
 }
 
 /* With any other names, its first commits as a primary could be acknowledged without a standby. */
-static void test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_names(void **state)
+TEST(test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_names)
 {
     struct pg_sync sync = wait_for_standby("a");
 
-    (void)state;
     /* Any other session of the daemon would end soon, and leave a connection free. */
     WAIT_SQL(b, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgbaton'", "1");
     query_take_all(b->port);
@@ -346,9 +331,8 @@ static void test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_
     set_sync(b, (struct pg_sync){.wanted = 0}, "");
 }
 
-static void test_such_a_standby_has_the_new_names_only_when_it_has_taken_the_reload(void **state)
+TEST(test_such_a_standby_has_the_new_names_only_when_it_has_taken_the_reload)
 {
-    (void)state;
     set_sync(b, (struct pg_sync){.holds = true}, "\"not_primary\"");
     append(b, "postgresql.base.conf", "temp_buffers = 9 MB\n");
     set_sync(b, wait_for_standby("a"), "\"a\"");
@@ -357,7 +341,7 @@ static void test_such_a_standby_has_the_new_names_only_when_it_has_taken_the_rel
 }
 
 /* Somebody has started a copy of the machine. PostgreSQL takes its word for that of the standby. */
-static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **state)
+TEST(test_what_a_twin_of_a_standby_confirms_counts_as_bypassed)
 {
     char conninfo[128];
     char dir[TEST_PATH_SIZE];
@@ -365,7 +349,6 @@ static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **sta
     pid_t twin;
     int result;
 
-    (void)state;
     set_sync(a, wait_for_standby("b"), "\"b\"");
     a->local->pg.use_slots = false; /* Otherwise it is also known by the slot that it lacks. */
     test_path(dir, folder, "twin");
@@ -392,12 +375,11 @@ static void test_what_a_twin_of_a_standby_confirms_counts_as_bypassed(void **sta
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
-static void test_the_nodes_of_a_synchronous_cluster_note_how_far_their_wal_reaches(void **state)
+TEST(test_the_nodes_of_a_synchronous_cluster_note_how_far_their_wal_reaches)
 {
     struct files_look look;
     uint64_t lsn;
 
-    (void)state;
     sql(a, "CREATE TABLE replayed ()", NULL, 0);
     lsn = sql_lsn(a, "SELECT pg_current_wal_flush_lsn()");
     for (size_t i = 0; i < NODES; i++) {
@@ -412,11 +394,10 @@ static void test_the_nodes_of_a_synchronous_cluster_note_how_far_their_wal_reach
     }
 }
 
-static void test_a_primary_without_standbys_doubts_its_disk_until_it_has_written(void **state)
+TEST(test_a_primary_without_standbys_doubts_its_disk_until_it_has_written)
 {
     char path[TEST_PATH_SIZE];
 
-    (void)state;
     test_path(path, a->data, "pg_wal/pgbaton.try.new"); /* So the write fails. */
     assert_int_equal(mkdir(path, 0755), 0);
     set_sync(a, wait_for_standby("c"), "\"c\"");
@@ -427,38 +408,12 @@ static void test_a_primary_without_standbys_doubts_its_disk_until_it_has_written
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
     make_standby();
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_commits_wait_for_the_standby_that_is_named),
-        cmocka_unit_test(test_a_tenant_with_all_locks_does_not_keep_new_names_from_a_standby),
-        cmocka_unit_test(test_a_standby_that_does_not_answer_is_told),
-        cmocka_unit_test(test_names_that_somebody_sets_in_a_file_are_set_back),
-        cmocka_unit_test(test_names_that_the_session_of_the_daemon_never_sees_are_set_back),
-        cmocka_unit_test(test_an_upstream_that_somebody_sets_in_a_file_is_set_back),
-        cmocka_unit_test(test_a_line_with_an_error_is_told_and_does_not_prevent_a_cut),
-        cmocka_unit_test(test_the_names_are_read_where_the_socket_is_closed_now),
-        cmocka_unit_test(test_that_every_commit_waits_is_told),
-        cmocka_unit_test(test_commits_that_did_not_wait_are_counted),
-        cmocka_unit_test(test_a_wal_sender_that_hangs_keeps_the_old_names_in_effect),
-        cmocka_unit_test(test_a_commit_that_waits_already_is_released_by_the_new_names),
-        cmocka_unit_test(test_commits_that_wait_are_released_even_if_they_have_all_connections),
-        cmocka_unit_test(test_names_count_again_only_when_the_checkpointer_has_them),
-        cmocka_unit_test(test_only_a_standby_that_holds_all_commits_needs_no_session_for_new_names),
-        cmocka_unit_test(test_such_a_standby_has_the_new_names_only_when_it_has_taken_the_reload),
-        cmocka_unit_test(test_what_a_twin_of_a_standby_confirms_counts_as_bypassed),
-        cmocka_unit_test(test_the_nodes_of_a_synchronous_cluster_note_how_far_their_wal_reaches),
-        cmocka_unit_test(test_a_primary_without_standbys_doubts_its_disk_until_it_has_written),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

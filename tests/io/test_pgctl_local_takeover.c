@@ -19,9 +19,8 @@ static void start_by_hand(struct node_under_test *node)
     assert_int_equal(pg_ctl(node, "start"), 0);
 }
 
-static void test_a_server_that_ran_before_is_taken_over(void **state)
+TEST(test_a_server_that_ran_before_is_taken_over)
 {
-    (void)state;
     /* Started by somebody else, and not under the guard. */
     close_node(a);
     end_guard(a);
@@ -36,11 +35,10 @@ static void test_a_server_that_ran_before_is_taken_over(void **state)
 }
 
 /* Two cannot run on one directory, so it stands in the way of any start of ours. */
-static void test_a_server_that_somebody_starts_beside_us_is_taken_over(void **state)
+TEST(test_a_server_that_somebody_starts_beside_us_is_taken_over)
 {
     const struct pg_action start = new_action(PG_ACTION_START_STANDBY);
 
-    (void)state;
     do_simple(a, PG_ACTION_START_STANDBY, 0);
     do_stop(a, PG_STOP_FAST);
     start_by_hand(a);
@@ -61,9 +59,17 @@ static void test_a_server_that_somebody_starts_beside_us_is_taken_over(void **st
     do_stop(a, PG_STOP_FAST);
 }
 
-static void test_the_guards_death_is_the_servers_and_counts_as_a_crash(void **state)
+TEST(test_a_standby_is_not_started_writable)
 {
-    (void)state;
+    struct pg_action action = new_action(PG_ACTION_START_PRIMARY);
+
+    action.epoch = 99;
+    assert_int_equal(a->facts.run, PG_RUN_STOPPED);
+    assert_int_equal(run_action(a, &action), PG_RESULT_REFUSED);
+}
+
+TEST(test_the_guards_death_is_the_servers_and_counts_as_a_crash)
+{
     assert_int_equal(b->facts.run, PG_RUN_UP);
     signal_guard(b, SIGKILL);
     WAIT_FOR(b, b->facts.guard_ok && b->facts.run == PG_RUN_STOPPED && b->facts.wal_end.lsn != 0);
@@ -76,11 +82,10 @@ static void test_the_guards_death_is_the_servers_and_counts_as_a_crash(void **st
  * before standby.signal is back. While that server lives nobody may hear that ours is gone, or
  * another node would become the primary beside it.
  */
-static void test_a_server_that_takes_the_place_of_one_that_starts_is_seen_at_once(void **state)
+TEST(test_a_server_that_takes_the_place_of_one_that_starts_is_seen_at_once)
 {
     struct pg_action start = new_action(PG_ACTION_START_PRIMARY);
 
-    (void)state;
     start.epoch = 7;
     local_start(b->local, &start);
     WAIT_FOR(b, b->facts.run == PG_RUN_STARTING && proc_signal(postmaster(b), SIGKILL));
@@ -100,9 +105,8 @@ static void test_a_server_that_takes_the_place_of_one_that_starts_is_seen_at_onc
 }
 
 /* Somebody cleans up, and types `pg_ctl restart` at once, or a while later. */
-static void test_a_primary_whose_signal_file_is_removed_is_watched(void **state)
+TEST(test_a_primary_whose_signal_file_is_removed_is_watched)
 {
-    (void)state;
     do_simple(b, PG_ACTION_START_PRIMARY, 9);
     WAIT_FOR(b, b->local->job_first == NULL); /* The start has written all its files. */
     remove_file(b, "standby.signal");
@@ -120,11 +124,10 @@ static void test_a_primary_whose_signal_file_is_removed_is_watched(void **state)
 }
 
 /* With a new one it would count as another data directory, which proves nothing in a failover. */
-static void test_a_record_that_is_removed_while_the_server_runs_comes_back(void **state)
+TEST(test_a_record_that_is_removed_while_the_server_runs_comes_back)
 {
     const uint64_t id = b->facts.record.data_dir_id;
 
-    (void)state;
     remove_file(b, "pgbaton.record");
     WAIT_FOR(b, has_file(b, "pg/data/pgbaton.record"));
     do_stop(b, PG_STOP_FAST);
@@ -140,11 +143,10 @@ static bool recovery_is_stopped(const struct node_under_test *node)
     return startup != 0 && strstr(title, "recovering") != NULL && proc_signal(startup, SIGSTOP);
 }
 
-static void test_the_signal_file_is_back_while_a_primary_recovers(void **state)
+TEST(test_the_signal_file_is_back_while_a_primary_recovers)
 {
     struct pg_action start = new_action(PG_ACTION_START_PRIMARY);
 
-    (void)state;
     do_simple(b, PG_ACTION_START_PRIMARY, 11);
     sql(b, "CREATE TABLE long AS SELECT generate_series(1, 800000)", NULL, 0);
     do_stop(b, PG_STOP_KILL);
@@ -159,13 +161,12 @@ static void test_the_signal_file_is_back_while_a_primary_recovers(void **state)
     do_stop(b, PG_STOP_FAST);
 }
 
-static void test_a_primary_that_ran_before_is_taken_over_without_a_restart(void **state)
+TEST(test_a_primary_that_ran_before_is_taken_over_without_a_restart)
 {
     char before[64];
     char path[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     close_node(b);
     end_guard(b);
     test_path(path, b->data, "standby.signal"); /* Where no daemon was, there is none. */
@@ -182,11 +183,10 @@ static void test_a_primary_that_ran_before_is_taken_over_without_a_restart(void 
     assert_sql(b, "SELECT pg_postmaster_start_time()", before);
 }
 
-static void test_a_primary_that_is_granted_again_gets_the_next_marker_and_goes_on(void **state)
+TEST(test_a_primary_that_is_granted_again_gets_the_next_marker_and_goes_on)
 {
     char before[64];
 
-    (void)state;
     sql(b, "SELECT pg_postmaster_start_time()", before, sizeof before);
     do_simple(b, PG_ACTION_PROMOTE, 10);
     assert_true(b->facts.writable);
@@ -197,41 +197,14 @@ static void test_a_primary_that_is_granted_again_gets_the_next_marker_and_goes_o
     assert_sql(b, "SELECT pg_postmaster_start_time()", before);
 }
 
-static void test_a_standby_is_not_started_writable(void **state)
+static void set_up(void)
 {
-    struct pg_action action = new_action(PG_ACTION_START_PRIMARY);
-
-    (void)state;
-    action.epoch = 99;
-    assert_int_equal(a->facts.run, PG_RUN_STOPPED);
-    assert_int_equal(run_action(a, &action), PG_RESULT_REFUSED);
-}
-
-static int set_up(void **state)
-{
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     make_standby();
     switch_over(5);
     do_stop(a, PG_STOP_FAST);
     do_towards(a, PG_ACTION_CLONE, b);
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_a_server_that_ran_before_is_taken_over),
-        cmocka_unit_test(test_a_server_that_somebody_starts_beside_us_is_taken_over),
-        cmocka_unit_test(test_a_standby_is_not_started_writable),
-        cmocka_unit_test(test_the_guards_death_is_the_servers_and_counts_as_a_crash),
-        cmocka_unit_test(test_a_server_that_takes_the_place_of_one_that_starts_is_seen_at_once),
-        cmocka_unit_test(test_a_primary_whose_signal_file_is_removed_is_watched),
-        cmocka_unit_test(test_a_record_that_is_removed_while_the_server_runs_comes_back),
-        cmocka_unit_test(test_the_signal_file_is_back_while_a_primary_recovers),
-        cmocka_unit_test(test_a_primary_that_ran_before_is_taken_over_without_a_restart),
-        cmocka_unit_test(test_a_primary_that_is_granted_again_gets_the_next_marker_and_goes_on),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

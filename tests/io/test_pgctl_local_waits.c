@@ -52,11 +52,10 @@ static bool is_blocked_by(
     return found->waiters != 0 && found->kind == kind;
 }
 
-static void test_a_lock_has_its_holder_on_the_primary_and_the_replay_on_a_standby(void **state)
+TEST(test_a_lock_has_its_holder_on_the_primary_and_the_replay_on_a_standby)
 {
     struct sample_blocker blocker;
 
-    (void)state;
     start_client(a, "ALTER TABLE t ADD forgotten int" SLEEP);
     wait_for_sleeper(a);
     sql(a, "CREATE TABLE flushes_the_lock ()", NULL, 0);
@@ -71,11 +70,10 @@ static void test_a_lock_has_its_holder_on_the_primary_and_the_replay_on_a_standb
 }
 
 /* Here the primary has no holder any more. */
-static void test_readers_queue_behind_a_replay_that_waits_for_a_query(void **state)
+TEST(test_readers_queue_behind_a_replay_that_waits_for_a_query)
 {
     struct sample_blocker blocker;
 
-    (void)state;
     sql(a, "CREATE TABLE flushes_the_end ()", NULL, 0);
     catch_up(b, a);
     start_client(b, "TABLE t" SLEEP);
@@ -87,11 +85,10 @@ static void test_readers_queue_behind_a_replay_that_waits_for_a_query(void **sta
     end_clients();
 }
 
-static void test_a_commit_that_waits_for_a_standby_keeps_its_locks(void **state)
+TEST(test_a_commit_that_waits_for_a_standby_keeps_its_locks)
 {
     struct sample_blocker blocker;
 
-    (void)state;
     set_sync(a, wait_for_standby("c"), "\"c\"");
     start_client(a, "SET synchronous_commit = on; TRUNCATE t");
     WAIT_SQL(a, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", "1");
@@ -106,14 +103,13 @@ static bool commits_have(const char *words)
     return strstr(found_of(&a->facts.findings, TOPIC_COMMITS), words) != NULL;
 }
 
-static void test_a_standby_that_a_bulk_load_outruns_needs_no_repair(void **state)
+TEST(test_a_standby_that_a_bulk_load_outruns_needs_no_repair)
 {
     static const char load[] =
         "INSERT INTO bulk SELECT repeat('x', 1000) FROM generate_series(1, 3000)" SLEEP;
     char first[PG_TEXT_SIZE];
     uint64_t progress_ms;
 
-    (void)state;
     sql(a, "CREATE TABLE bulk (filler text); GRANT ALL ON bulk TO tenant", NULL, 0);
     sql(a, "SELECT pg_create_physical_replication_slot('c')", NULL, 0);
     slow_standby_open(a->port, sql_lsn(a, "SELECT pg_current_wal_flush_lsn()"));
@@ -135,17 +131,15 @@ static void test_a_standby_that_a_bulk_load_outruns_needs_no_repair(void **state
 }
 
 /* PostgreSQL still says that it streams, and the load still runs. */
-static void test_a_standby_that_confirms_nothing_more_needs_repair(void **state)
+TEST(test_a_standby_that_confirms_nothing_more_needs_repair)
 {
-    (void)state;
     WAIT_FOR(a, commits_have("too few synchronous standbys are receiving WAL: fix them"));
     assert_sql(
         a, "SELECT state FROM pg_stat_replication WHERE application_name = 'c'", "streaming");
 }
 
-static void test_the_same_holds_for_a_standby_that_the_user_has_named(void **state)
+TEST(test_the_same_holds_for_a_standby_that_the_user_has_named)
 {
-    (void)state;
     set_sync(a, (struct pg_sync){.wanted = 0}, "");
     reload_with(a, "{\"postgresql\": {\"parameters\": {\"synchronous_standby_names\": \"c\"}}}");
     WAIT_SQL(a, "SELECT sync_state FROM pg_stat_replication WHERE application_name = 'c'", "sync");
@@ -155,27 +149,14 @@ static void test_the_same_holds_for_a_standby_that_the_user_has_named(void **sta
     end_clients();
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     sql(a, "CREATE ROLE tenant LOGIN PASSWORD 'secret'", NULL, 0);
     make_standby();
     sql(a, "ALTER TABLE t OWNER TO tenant", NULL, 0);
     reload_with(b, "{\"postgresql\": {\"parameters\": {\"max_standby_streaming_delay\": -1}}}");
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_a_lock_has_its_holder_on_the_primary_and_the_replay_on_a_standby),
-        cmocka_unit_test(test_readers_queue_behind_a_replay_that_waits_for_a_query),
-        cmocka_unit_test(test_a_commit_that_waits_for_a_standby_keeps_its_locks),
-        cmocka_unit_test(test_a_standby_that_a_bulk_load_outruns_needs_no_repair),
-        cmocka_unit_test(test_a_standby_that_confirms_nothing_more_needs_repair),
-        cmocka_unit_test(test_the_same_holds_for_a_standby_that_the_user_has_named),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

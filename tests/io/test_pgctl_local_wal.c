@@ -17,12 +17,11 @@
 #include "pgctl/local/scan/measure_uv.h"
 #include "tests/lib/found.h"
 
-static void test_that_wal_is_not_archived_is_told(void **state)
+TEST(test_that_wal_is_not_archived_is_told)
 {
     char path[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     assert_string_equal(found_of(&a->facts.findings, TOPIC_ARCHIVE), "");
     configure(
         a, "{\"postgresql\": {\"parameters\": {\"archive_mode\": \"always\","
@@ -80,12 +79,11 @@ static void leave_old_segment(const struct node_under_test *node, uint32_t timel
     test_ok(file_replace(path, (const char *)header, sizeof header, 0644, &err), &err);
 }
 
-static void test_wal_of_a_timeline_that_was_given_up_is_not_measured(void **state)
+TEST(test_wal_of_a_timeline_that_was_given_up_is_not_measured)
 {
     struct pg_action rewind;
     uint64_t lsn;
 
-    (void)state;
     do_stop(a, PG_STOP_FAST);
     do_towards(a, PG_ACTION_CLONE, b);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
@@ -134,9 +132,8 @@ static void forget_fork(const struct node_under_test *node)
 }
 
 /* As soon as the primary has written as much, it would stream and lack all of that. */
-static void test_a_standby_that_somebody_made_writable_is_marked(void **state)
+TEST(test_a_standby_that_somebody_made_writable_is_marked)
 {
-    (void)state;
     /* A look at the files half way would be followed by a second one, which marks them again. */
     WAIT_FOR(a, is_at_rest(a));
     write_as_primary(a);
@@ -145,9 +142,8 @@ static void test_a_standby_that_somebody_made_writable_is_marked(void **state)
 }
 
 /* However it came to this WAL. */
-static void test_a_standby_that_is_ahead_of_its_primary_is_marked(void **state)
+TEST(test_a_standby_that_is_ahead_of_its_primary_is_marked)
 {
-    (void)state;
     forget_fork(a);
     WAIT_FOR(a, !a->facts.record.forked);
     do_simple(a, PG_ACTION_START_STANDBY, 0);
@@ -164,9 +160,8 @@ static void test_a_standby_that_is_ahead_of_its_primary_is_marked(void **state)
 }
 
 /* It was away for long, and has no slot. */
-static void test_a_standby_whose_wal_is_removed_says_so(void **state)
+TEST(test_a_standby_whose_wal_is_removed_says_so)
 {
-    (void)state;
     WAIT_SQL(b, "SELECT count(*) FROM pg_replication_slots", "1");
     configure(
         b,
@@ -210,11 +205,10 @@ static void make_empty_segments(const struct node_under_test *node, uint32_t tim
     }
 }
 
-static void test_wal_that_ends_with_its_segment_is_measured(void **state)
+TEST(test_wal_that_ends_with_its_segment_is_measured)
 {
     uint64_t lsn;
 
-    (void)state;
     /* Nor is it searched for, or its shape, in segments that have none. */
     make_empty_segments(b, 250);
     sql(b, "CHECKPOINT", NULL, 0);
@@ -229,25 +223,12 @@ static void test_wal_that_ends_with_its_segment_is_measured(void **state)
     assert_false(b->facts.crashed);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    assert_int_equal(set_up_nodes(state), 0);
+    set_up_nodes();
     make_primary();
     make_standby();
     switch_over(2);
-    return 0;
 }
 
-int main(void)
-{
-    struct CMUnitTest story[] = {
-        cmocka_unit_test(test_that_wal_is_not_archived_is_told),
-        cmocka_unit_test(test_wal_of_a_timeline_that_was_given_up_is_not_measured),
-        cmocka_unit_test(test_a_standby_that_somebody_made_writable_is_marked),
-        cmocka_unit_test(test_a_standby_that_is_ahead_of_its_primary_is_marked),
-        cmocka_unit_test(test_a_standby_whose_wal_is_removed_says_so),
-        cmocka_unit_test(test_wal_that_ends_with_its_segment_is_measured),
-    };
-
-    return run_story(story, ARRAY_SIZE(story), set_up);
-}
+STORY(set_up);

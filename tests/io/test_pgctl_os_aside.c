@@ -53,14 +53,13 @@ static int leave_stale_entry(uv_loop_t *loop, uv_poll_t *poll)
     return ends[1];
 }
 
-static void test_an_error_of_an_earlier_file_with_the_same_number_loses_no_work(void **state)
+TEST(test_an_error_of_an_earlier_file_with_the_same_number_loses_no_work)
 {
     struct errand errand = {.is_done = false};
     uv_loop_t loop;
     uv_poll_t poll;
     int copy;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(uv_sem_init(&errand.may_end, 0), 0);
     copy = leave_stale_entry(&loop, &poll);
@@ -75,13 +74,4 @@ static void test_an_error_of_an_earlier_file_with_the_same_number_loses_no_work(
 
     uv_sem_destroy(&errand.may_end);
     assert_int_equal(uv_loop_close(&loop), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_error_of_an_earlier_file_with_the_same_number_loses_no_work),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,9 +16,8 @@ static void assert_needed(const char *hosts, const char *host, const char *expec
     free(needed);
 }
 
-static void test_only_one_address_among_several_can_be_missed(void **state)
+TEST(test_only_one_address_among_several_can_be_missed)
 {
-    (void)state;
     assert_needed("127.0.0.1,10.0.0.1", "10.0.0.1", "10.0.0.1");
     assert_needed("db1, 10.0.0.9, localhost", "db1", "db1");
     assert_needed("10.0.0.1", "10.0.0.1", ""); /* PostgreSQL itself does not start. */
@@ -31,18 +30,17 @@ static void test_only_one_address_among_several_can_be_missed(void **state)
     assert_needed("localhost,db1", "127.0.0.1", "");
 }
 
-static void test_an_address_that_this_machine_lacks_is_named(void **state)
+TEST(test_an_address_that_this_machine_lacks_is_named)
 {
     struct err err;
 
-    (void)state;
     test_ok(listen_check("127.0.0.1", &err), &err);
     test_ok(listen_check("localhost", &err), &err);
     assert_int_equal(listen_check("192.0.2.1", &err), STATUS_NOT_FOUND); /* Nothing is sent. */
     assert_non_null(strstr(err.text, "does not have the address 192.0.2.1"));
 }
 
-static void test_a_port_that_another_program_has_is_named(void **state)
+TEST(test_a_port_that_another_program_has_is_named)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t size = sizeof address;
@@ -50,7 +48,6 @@ static void test_a_port_that_another_program_has_is_named(void **state)
     struct err err;
     uint16_t port;
 
-    (void)state;
     assert_int_equal(bind(fd, (struct sockaddr *)&address, size), 0);
     assert_int_equal(listen(fd, 1), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &size), 0);
@@ -60,15 +57,4 @@ static void test_a_port_that_another_program_has_is_named(void **state)
     test_ok(listen_check_free("127.0.0.2", port, &err), &err);
     assert_int_equal(close(fd), 0);
     test_ok(listen_check_free("127.0.0.1", port, &err), &err);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_one_address_among_several_can_be_missed),
-        cmocka_unit_test(test_an_address_that_this_machine_lacks_is_named),
-        cmocka_unit_test(test_a_port_that_another_program_has_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

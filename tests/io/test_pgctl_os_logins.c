@@ -11,9 +11,8 @@
 
 #define CHILD_MS 120000
 
-static void test_a_title_tells_whether_the_login_is_under_way(void **state)
+TEST(test_a_title_tells_whether_the_login_is_under_way)
 {
-    (void)state;
     assert_true(logins_title_is_under_way("/usr/lib/postgresql/15/bin/postgres"));
     assert_true(logins_title_is_under_way("postgres: ha: app shop 10.0.0.9(4711) authentication"));
     assert_true(logins_title_is_under_way("postgres: ha: app shop [local] startup"));
@@ -54,42 +53,37 @@ static uint64_t await(pid_t postmaster, pid_t child, uint64_t idle_ms, uint64_t 
 }
 
 /* In these two tests this process plays the postmaster. Its child has no title of PostgreSQL. */
-static void test_the_wait_for_a_login_that_hangs_is_bounded(void **state)
+TEST(test_the_wait_for_a_login_that_hangs_is_bounded)
 {
-    (void)state;
     assert_true(await(getpid(), start_child(false), 100, UINT64_MAX) >= 100);
 }
 
-static void test_a_login_that_works_gets_the_longer_time(void **state)
+TEST(test_a_login_that_works_gets_the_longer_time)
 {
-    (void)state;
     assert_true(await(getpid(), start_child(true), 100, 500) >= 500);
 }
 
-static void test_without_a_login_the_wait_ends_by_itself(void **state)
+TEST(test_without_a_login_the_wait_ends_by_itself)
 {
     const pid_t postmaster = start_child(false);
 
-    (void)state;
     assert_true(await(postmaster, postmaster, CHILD_MS, CHILD_MS) < CHILD_MS);
 }
 
-static void test_a_busy_postmaster_may_still_have_connections_to_accept(void **state)
+TEST(test_a_busy_postmaster_may_still_have_connections_to_accept)
 {
     const pid_t postmaster = start_child(true);
 
-    (void)state;
     assert_true(await(postmaster, postmaster, 300, UINT64_MAX) >= 300);
 }
 
-static void test_a_connection_that_is_not_accepted_counts_as_a_login(void **state)
+TEST(test_a_connection_that_is_not_accepted_counts_as_a_login)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     struct pollfd listener = {.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN};
     const int client = socket(AF_INET, SOCK_STREAM, 0);
     socklen_t size = sizeof address;
 
-    (void)state;
     assert_int_equal(bind(listener.fd, (struct sockaddr *)&address, size), 0);
     assert_int_equal(getsockname(listener.fd, (struct sockaddr *)&address, &size), 0);
     assert_int_equal(listen(listener.fd, 8), 0);
@@ -100,18 +94,4 @@ static void test_a_connection_that_is_not_accepted_counts_as_a_login(void **stat
     assert_int_equal(logins_count(getpid(), ntohs(address.sin_port)), 1);
     (void)close(client);
     (void)close(listener.fd);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_title_tells_whether_the_login_is_under_way),
-        cmocka_unit_test(test_the_wait_for_a_login_that_hangs_is_bounded),
-        cmocka_unit_test(test_a_login_that_works_gets_the_longer_time),
-        cmocka_unit_test(test_without_a_login_the_wait_ends_by_itself),
-        cmocka_unit_test(test_a_busy_postmaster_may_still_have_connections_to_accept),
-        cmocka_unit_test(test_a_connection_that_is_not_accepted_counts_as_a_login),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

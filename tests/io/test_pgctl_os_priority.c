@@ -13,12 +13,11 @@
 #include "base/text.h"
 #include "tests/lib/test.h"
 
-static void test_the_daemon_goes_first_and_what_it_starts_does_not(void **state)
+TEST(test_the_daemon_goes_first_and_what_it_starts_does_not)
 {
     int status;
     pid_t pid;
 
-    (void)state;
     if (geteuid() != 0) {
         skip();
     }
@@ -41,9 +40,8 @@ static void *read_nice(void *nice)
     return NULL;
 }
 
-static void test_threads_share_the_priority_of_the_daemon_even_while_it_is_urgent(void **state)
+TEST(test_threads_share_the_priority_of_the_daemon_even_while_it_is_urgent)
 {
-    (void)state;
     if (geteuid() != 0) {
         skip();
     }
@@ -87,11 +85,10 @@ static void assert_session(pid_t pid, const char *nice)
     }
 }
 
-static void test_a_process_is_raised_and_restored_with_its_session(void **state)
+TEST(test_a_process_is_raised_and_restored_with_its_session)
 {
     const pid_t pid = start_session();
 
-    (void)state;
     if (geteuid() != 0) {
         skip();
     }
@@ -105,11 +102,10 @@ static void test_a_process_is_raised_and_restored_with_its_session(void **state)
     assert_session(pid, " 0\n");
 }
 
-static void test_a_priority_that_somebody_else_has_set_stays(void **state)
+TEST(test_a_priority_that_somebody_else_has_set_stays)
 {
     const pid_t pid = start_session();
 
-    (void)state;
     if (geteuid() != 0) {
         skip();
     }
@@ -121,16 +117,4 @@ static void test_a_priority_that_somebody_else_has_set_stays(void **state)
     }
     assert_true(priority_restore(0)); /* To the kernel that is we. */
     assert_true(getpriority(PRIO_PROCESS, 0) < 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_daemon_goes_first_and_what_it_starts_does_not),
-        cmocka_unit_test(test_threads_share_the_priority_of_the_daemon_even_while_it_is_urgent),
-        cmocka_unit_test(test_a_process_is_raised_and_restored_with_its_session),
-        cmocka_unit_test(test_a_priority_that_somebody_else_has_set_stays),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

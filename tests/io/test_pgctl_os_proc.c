@@ -49,7 +49,7 @@ struct world {
     struct err err;
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
     char path[TEST_PATH_SIZE];
@@ -61,8 +61,7 @@ static int set_up(void **state)
     assert_int_equal(mkdir(world.bin_dir, 0700), 0);
     assert_int_equal(mkdir(path, 0700), 0);
     assert_non_null(realpath(path, world.data_dir));
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
 static void end_child(struct world *world)
@@ -74,14 +73,15 @@ static void end_child(struct world *world)
     }
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     end_child(world);
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* Makes a copy of this program, and returns its path. */
 static const char *copy_program(struct world *world, const char *name)
@@ -175,7 +175,7 @@ static void assert_ended_by_sigkill(struct world *world)
     assert_int_equal(WTERMSIG(status), SIGKILL);
 }
 
-static void test_every_process_of_a_server_is_ended_whatever_became_of_its_program(void **state)
+TEST(test_every_process_of_a_server_is_ended_whatever_became_of_its_program)
 {
     static const struct {
         const char *name;
@@ -190,7 +190,7 @@ static void test_every_process_of_a_server_is_ended_whatever_became_of_its_progr
         {"wrapped",      "postgres: main: alice db [local]", "postgres",     false},
         {"wrapped",      "postgres: checkpointer",           "postgres",     true },
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const char *program = copy_program(world, cases[i].name);
@@ -211,9 +211,9 @@ static void note_pid(void *context, pid_t pid)
     *(pid_t *)context = pid;
 }
 
-static void test_the_newest_children_are_found_and_streams_among_them(void **state)
+TEST(test_the_newest_children_are_found_and_streams_among_them)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const char *program = copy_program(world, "postgres");
     char title[PROC_TITLE_SIZE];
     pid_t receiver;
@@ -235,7 +235,7 @@ static void test_the_newest_children_are_found_and_streams_among_them(void **sta
     world->pid = receiver;
 }
 
-static void test_a_census_tells_sessions_from_the_rest_and_keeps_to_its_limit(void **state)
+TEST(test_a_census_tells_sessions_from_the_rest_and_keeps_to_its_limit)
 {
     static const char *const titles[] = {
         "postgres: demo (eu): startup recovering 000000010000000000000003",
@@ -243,7 +243,7 @@ static void test_a_census_tells_sessions_from_the_rest_and_keeps_to_its_limit(vo
         "postgres: demo (eu): walsender repl ::1(4711) streaming 0/30",
         "postgres: tenant db ::1(4711) idle",
     };
-    struct world *world = *state;
+    struct world *world = test_state;
     const char *program = copy_program(world, "postgres");
     struct census census = {.parent = 0};
     pid_t pids[ARRAY_SIZE(titles)];
@@ -270,9 +270,9 @@ static void test_a_census_tells_sessions_from_the_rest_and_keeps_to_its_limit(vo
     }
 }
 
-static void test_others_are_left_alone(void **state)
+TEST(test_others_are_left_alone)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct {
         const char *name;
         const char *title;
@@ -292,7 +292,7 @@ static void test_others_are_left_alone(void **state)
     }
 }
 
-static void test_a_process_is_known_by_what_it_has_inherited(void **state)
+TEST(test_a_process_is_known_by_what_it_has_inherited)
 {
     static const struct {
         const char *directory;
@@ -304,7 +304,7 @@ static void test_a_process_is_known_by_what_it_has_inherited(void **state)
         {"/data/2", "1", false},
         {"/dat",    "1", false},
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(setenv("TEST_DIRECTORY", cases[i].directory, 1), 0);
@@ -341,7 +341,7 @@ static void start_in(struct world *world, enum place place)
     world->place = PLACE_HERE;
 }
 
-static void test_a_directory_is_known_by_itself_and_not_by_its_path(void **state)
+TEST(test_a_directory_is_known_by_itself_and_not_by_its_path)
 {
     static const struct {
         const char *name;
@@ -356,7 +356,7 @@ static void test_a_directory_is_known_by_itself_and_not_by_its_path(void **state
         {"another one, in a container",        PLACE_CONTAINER_COVERED, STATUS_OK,      false},
         {"the same directory, in a container", PLACE_CONTAINER,         STATUS_REFUSED, false},
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     if (geteuid() != 0) {
         skip();
@@ -377,7 +377,7 @@ static void test_a_directory_is_known_by_itself_and_not_by_its_path(void **state
     }
 }
 
-static void test_a_marked_process_with_another_directory_of_that_path_is_left_alone(void **state)
+TEST(test_a_marked_process_with_another_directory_of_that_path_is_left_alone)
 {
     static const struct {
         enum place place;
@@ -389,7 +389,7 @@ static void test_a_marked_process_with_another_directory_of_that_path_is_left_al
         {PLACE_COVERED,      "",              false},
         {PLACE_COVERED,      "/not/made/yet", false},
     };
-    struct world *world = *state;
+    struct world *world = test_state;
     char dir[PATH_MAX + 32];
 
     if (geteuid() != 0) {
@@ -412,10 +412,10 @@ static void test_a_marked_process_with_another_directory_of_that_path_is_left_al
     }
 }
 
-static void test_a_server_is_known_although_its_directory_was_replaced(void **state)
+TEST(test_a_server_is_known_although_its_directory_was_replaced)
 {
     static const enum place places[] = {PLACE_HERE, PLACE_OTHER_MOUNTS};
-    struct world *world = *state;
+    struct world *world = test_state;
 
     if (geteuid() != 0) {
         skip();
@@ -431,7 +431,7 @@ static void test_a_server_is_known_although_its_directory_was_replaced(void **st
 
 /* A user can have a process whose directory seems to have this path. If it is in a container, it
  * would keep PostgreSQL from starting. */
-static void test_another_users_process_is_no_server_of_a_replaced_directory(void **state)
+TEST(test_another_users_process_is_no_server_of_a_replaced_directory)
 {
     static const struct {
         uid_t owner;
@@ -440,7 +440,7 @@ static void test_another_users_process_is_no_server_of_a_replaced_directory(void
         {0,     STATUS_REFUSED},
         {65534, STATUS_OK     }
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     if (geteuid() != 0) {
         skip();
@@ -457,9 +457,9 @@ static void test_another_users_process_is_no_server_of_a_replaced_directory(void
 }
 
 /* The number in postmaster.pid may be anybody's after a reboot. */
-static void test_only_a_postmaster_is_taken_for_one(void **state)
+TEST(test_only_a_postmaster_is_taken_for_one)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const struct {
         const char *name;
         const char *title;
@@ -482,9 +482,9 @@ static void test_only_a_postmaster_is_taken_for_one(void **state)
     assert_false(proc_is_postmaster(getpid(), world->data_dir, "postgres"));
 }
 
-static void test_a_link_tells_what_was_there_before_it_was_replaced(void **state)
+TEST(test_a_link_tells_what_was_there_before_it_was_replaced)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     const char *program = copy_program(world, "postgres");
     char real[PATH_MAX];
     char target[PATH_MAX];
@@ -506,10 +506,8 @@ static void test_a_link_tells_what_was_there_before_it_was_replaced(void **state
     assert_false(proc_read_link(world->pid, "cwd", target));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
 /* A client says in its first packet what it is called, and needs no password for that. */
-static void test_a_client_does_not_pass_for_a_process_of_the_server(void **state)
+TEST(test_a_client_does_not_pass_for_a_process_of_the_server)
 {
     static const struct {
         const char *kind;
@@ -529,7 +527,7 @@ static void test_a_client_does_not_pass_for_a_process_of_the_server(void **state
         {"walsender",   "postgres: demo: walsender repl 10.0.0.2(4711) streaming 0/30", true },
         {"walsender",   "postgres: demo: walsenders x 10.0.0.2(4711) idle",             false},
     };
-    struct world *world = *state;
+    struct world *world = test_state;
     char program[TEST_PATH_SIZE];
 
     text_copy_cut(program, sizeof program, copy_program(world, "postgres"));
@@ -544,7 +542,7 @@ static void test_a_client_does_not_pass_for_a_process_of_the_server(void **state
 
 #define NAME_63 "a_name_may_have_no_more_than_63_bytes_in_postgresql_and_has_all"
 
-static void test_only_sessions_of_clients_are_ended(void **state)
+TEST(test_only_sessions_of_clients_are_ended)
 {
     static const struct {
         const char *cluster;
@@ -568,7 +566,7 @@ static void test_only_sessions_of_clients_are_ended(void **state)
         {"demo",      "postgres: demo: tenant x: postgres y [local] idle",            true },
         {"demo",      "postgres: demo: tenant x: walsender y [local] idle",           true },
     };
-    struct world *world = *state;
+    struct world *world = test_state;
     char program[TEST_PATH_SIZE];
 
     text_copy_cut(program, sizeof program, copy_program(world, "postgres"));
@@ -591,9 +589,9 @@ static void test_only_sessions_of_clients_are_ended(void **state)
     }
 }
 
-static void test_a_title_that_was_cut_is_nobodys(void **state)
+TEST(test_a_title_that_was_cut_is_nobodys)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char title[PROC_TITLE_SIZE + 64];
 
     memset(title, 'x', sizeof title);
@@ -635,13 +633,12 @@ static clock_t read_lists(uint32_t count, uint32_t *hash)
 }
 
 /* The daemon reads it several times a second while the server stops. */
-static void test_twenty_times_the_connections_take_about_twenty_times_as_long_to_read(void **state)
+TEST(test_twenty_times_the_connections_take_about_twenty_times_as_long_to_read)
 {
     uint32_t in_one = 0;
     uint32_t in_parts = 0;
     const clock_t parts = read_lists(SOME, &in_parts);
 
-    (void)state;
     assert_true(read_lists(CONNECTIONS, &in_one) < 5 * parts);
     assert_int_not_equal(in_one, 0);
     assert_int_equal(in_one, in_parts);
@@ -658,9 +655,8 @@ static uint32_t hash_unsent_to(const char *title)
     return hash;
 }
 
-static void test_unsent_data_count_only_for_the_connections_that_were_named(void **state)
+TEST(test_unsent_data_count_only_for_the_connections_that_were_named)
 {
-    (void)state;
     assert_int_not_equal(hash_unsent_to("postgres: (a): walsender r ::1(4711) streaming 0/3"), 0);
     assert_int_equal(hash_unsent_to("postgres: walsender r 127.0.0.1(4712) streaming 0/3"), 0);
     assert_int_equal(hash_unsent_to("postgres: walsender r [local] streaming 0/3"), 0);
@@ -689,9 +685,9 @@ static bool reaches(pid_t pid, const char *address, uint16_t port)
     return proc_listens(pid, (const struct sockaddr *)&in);
 }
 
-static void test_who_gets_a_connection_is_known_before_anything_is_said(void **state)
+TEST(test_who_gets_a_connection_is_known_before_anything_is_said)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     uint16_t port = 0;
     int fd = listen_at("127.0.0.2", &port);
 
@@ -717,10 +713,10 @@ static int wait_for_end_of_pipe(void *fd)
 }
 
 /* The kernel shows the wait of CLONE_VFORK as it shows one for a disk. */
-static void test_a_process_that_stays_in_a_wait_for_its_disk_is_found(void **state)
+TEST(test_a_process_that_stays_in_a_wait_for_its_disk_is_found)
 {
     static char stack[65536];
-    struct world *world = *state;
+    struct world *world = test_state;
     const uint64_t until_ms = clock_boot_ms() + PATIENCE_MS;
     uint64_t switches = 0;
     pid_t found = 0;
@@ -744,9 +740,9 @@ static void test_a_process_that_stays_in_a_wait_for_its_disk_is_found(void **sta
     assert_false(proc_disk_stands_still(getpid(), &found, &switches));
 }
 
-static void test_an_open_segment_and_work_are_seen_without_a_title(void **state)
+TEST(test_an_open_segment_and_work_are_seen_without_a_title)
 {
-    const struct world *world = *state;
+    const struct world *world = test_state;
     char name[PROC_SEGMENT_SIZE];
     char path[TEST_PATH_SIZE];
     uint32_t work;
@@ -765,33 +761,11 @@ static void test_an_open_segment_and_work_are_seen_without_a_title(void **state)
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(test_every_process_of_a_server_is_ended_whatever_became_of_its_program),
-        TEST(test_the_newest_children_are_found_and_streams_among_them),
-        TEST(test_a_census_tells_sessions_from_the_rest_and_keeps_to_its_limit),
-        TEST(test_others_are_left_alone),
-        TEST(test_a_process_is_known_by_what_it_has_inherited),
-        TEST(test_a_directory_is_known_by_itself_and_not_by_its_path),
-        TEST(test_a_marked_process_with_another_directory_of_that_path_is_left_alone),
-        TEST(test_a_server_is_known_although_its_directory_was_replaced),
-        TEST(test_another_users_process_is_no_server_of_a_replaced_directory),
-        TEST(test_only_a_postmaster_is_taken_for_one),
-        TEST(test_a_client_does_not_pass_for_a_process_of_the_server),
-        TEST(test_who_gets_a_connection_is_known_before_anything_is_said),
-        TEST(test_only_sessions_of_clients_are_ended),
-        TEST(test_twenty_times_the_connections_take_about_twenty_times_as_long_to_read),
-        TEST(test_unsent_data_count_only_for_the_connections_that_were_named),
-        TEST(test_a_process_that_stays_in_a_wait_for_its_disk_is_found),
-        TEST(test_an_open_segment_and_work_are_seen_without_a_title),
-        TEST(test_a_title_that_was_cut_is_nobodys),
-        TEST(test_a_link_tells_what_was_there_before_it_was_replaced),
-    };
-
     if (argc == 2 && text_equal(argv[1], "--wait")) {
         (void)!write(STDOUT_FILENO, "x", 1);
         for (;;) {
             (void)pause();
         }
     }
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

@@ -28,7 +28,7 @@ static void make_file(const char *root, const char *path, mode_t mode)
     assert_int_equal(chmod(full, mode), 0);
 }
 
-static void test_programs_are_found_in_path_or_where_packages_put_them(void **state)
+TEST(test_programs_are_found_in_path_or_where_packages_put_them)
 {
     static const struct {
         const char *file; /* What there is besides the versions 14 and 16 of Debian. */
@@ -51,7 +51,6 @@ static void test_programs_are_found_in_path_or_where_packages_put_them(void **st
         {"usr/lib/postgresql/9.6/bin/postgres", 0755, "",             9,  NULL                        },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char root[TEST_PATH_SIZE];
         char found[TEST_PATH_SIZE];
@@ -78,14 +77,13 @@ static void test_programs_are_found_in_path_or_where_packages_put_them(void **st
 }
 
 /* Many have one to the server in /usr/local/bin, and none to the other programs. */
-static void test_a_link_leads_to_where_the_programs_are(void **state)
+TEST(test_a_link_leads_to_where_the_programs_are)
 {
     char root[TEST_PATH_SIZE];
     char link[TEST_PATH_SIZE];
     char found[TEST_PATH_SIZE];
     char *real;
 
-    (void)state;
     test_dir_make(root);
     make_file(root, "opt/pg/bin/postgres", 0755);
     test_path(link, root, "postgres");
@@ -99,7 +97,7 @@ static void test_a_link_leads_to_where_the_programs_are(void **state)
     test_dir_remove(root);
 }
 
-static void test_a_command_whose_program_is_missing_is_known(void **state)
+TEST(test_a_command_whose_program_is_missing_is_known)
 {
     static const struct {
         const char *command;
@@ -116,7 +114,6 @@ static void test_a_command_whose_program_is_missing_is_known(void **state)
         {"",                                     NULL              },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char program[64];
 
@@ -144,7 +141,7 @@ static struct settings *check(const char *yaml)
     return settings;
 }
 
-static void test_commands_of_the_settings_whose_program_is_missing_are_told(void **state)
+TEST(test_commands_of_the_settings_whose_program_is_missing_are_told)
 {
     static const char yaml[] =
         "bootstrap: {method: copy, copy: {command: /no/copy}, post_init: /no/init}\n"
@@ -155,7 +152,6 @@ static void test_commands_of_the_settings_whose_program_is_missing_are_told(void
         "  later: {command: /no/later}\n"; /* Is not in use. */
     struct settings *settings = check(yaml);
 
-    (void)state;
     settings_assert_warning(settings, "s.yaml:1: bootstrap.copy.command: the program \"/no/copy\"");
     settings_assert_warning(settings, "bootstrap.post_init: the program \"/no/init\"");
     settings_assert_warning(settings, "s.yaml:3: postgresql.callbacks.on_stop: the program");
@@ -164,7 +160,7 @@ static void test_commands_of_the_settings_whose_program_is_missing_are_told(void
 }
 
 /* Samples have en_US.UTF-8, which small machines do not. */
-static void test_a_locale_and_a_watchdog_that_are_missing_are_told(void **state)
+TEST(test_a_locale_and_a_watchdog_that_are_missing_are_told)
 {
     static const char yaml[] =
         "bootstrap:\n"
@@ -173,7 +169,6 @@ static void test_a_locale_and_a_watchdog_that_are_missing_are_told(void **state)
         "watchdog: {mode: required, device: /no/watchdog}\n";
     struct settings *settings = check(yaml);
 
-    (void)state;
     settings_assert_warning(
         settings, "s.yaml:2: bootstrap.initdb[1].locale: this machine has no locale");
     settings_assert_warning(
@@ -181,25 +176,10 @@ static void test_a_locale_and_a_watchdog_that_are_missing_are_told(void **state)
     settings_assert_counts(settings, 0, 2);
 }
 
-static void test_a_custom_conf_that_is_missing_is_told(void **state)
+TEST(test_a_custom_conf_that_is_missing_is_told)
 {
-    (void)state;
     settings_assert_warning(
         check("postgresql: {custom_conf: /no/custom.conf}\n"),
         "s.yaml:1: postgresql.custom_conf: this machine has no file /no/custom.conf");
     settings_assert_counts(check("postgresql: {custom_conf: /dev/null}\n"), 0, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_programs_are_found_in_path_or_where_packages_put_them),
-        cmocka_unit_test(test_a_link_leads_to_where_the_programs_are),
-        cmocka_unit_test(test_a_command_whose_program_is_missing_is_known),
-        cmocka_unit_test(test_commands_of_the_settings_whose_program_is_missing_are_told),
-        cmocka_unit_test(test_a_locale_and_a_watchdog_that_are_missing_are_told),
-        cmocka_unit_test(test_a_custom_conf_that_is_missing_is_told),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -94,21 +94,20 @@ static void run_shell(const char *command, uint64_t limit_ms, bool kills)
     finish(start(&spec), kills);
 }
 
-static int open_loop(void **state)
+static void open_loop(void)
 {
-    (void)state;
-    return uv_loop_init(&loop);
+    assert_int_equal(uv_loop_init(&loop), 0);
 }
 
-static int close_loop(void **state)
+static void close_loop(void)
 {
-    (void)state;
-    return uv_loop_close(&loop);
+    assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-static void test_output_and_exit_code_come_back(void **state)
+AROUND_ALL_TESTS(open_loop, close_loop);
+
+TEST(test_output_and_exit_code_come_back)
 {
-    (void)state;
     run_shell("echo to out; echo to err >&2; exit 3 #", 0, false);
     assert_int_equal(outcome.result.exit_code, 3);
     assert_string_equal(outcome.output, "to out\n");
@@ -116,7 +115,29 @@ static void test_output_and_exit_code_come_back(void **state)
     assert_false(run_succeeded(&outcome.result));
 }
 
-static void test_long_input_arrives_and_need_not_be_read(void **state)
+TEST(test_a_script_can_open_its_output_by_name)
+{
+    static const struct proc_user nobody = {.uid = 65534, .gid = 65534};
+    static const char *const scripts[] = {
+        "set -e; echo out >/dev/stdout; echo err >/dev/stderr; true",
+        "set -e; echo out >>/dev/fd/1; echo err >>/dev/fd/2; true",
+        "set -e; echo err | tee /dev/stderr | sed s/err/out/ >/proc/self/fd/1; true",
+    };
+
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(scripts); i++) {
+        struct run_spec spec;
+
+        run_spec_init(&spec);
+        spec.user = i % 2 == 1 && geteuid() == 0 ? &nobody : NULL;
+        run_spec_shell(&spec, scripts[i / 2]);
+        finish(start(&spec), false);
+        assert_string_equal(outcome.errors, "err\n");
+        assert_string_equal(outcome.output, "out\n");
+        assert_int_equal(outcome.result.exit_code, 0);
+    }
+}
+
+TEST(test_long_input_arrives_and_need_not_be_read)
 {
     static const char *const cases[][2] = {
         {"wc -c #",     "1048575\n"},
@@ -125,7 +146,6 @@ static void test_long_input_arrives_and_need_not_be_read(void **state)
     static char input[1 << 20];
     static struct run_spec spec;
 
-    (void)state;
     memset(input, 'x', sizeof input - 1);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         run_spec_init(&spec);
@@ -136,26 +156,23 @@ static void test_long_input_arrives_and_need_not_be_read(void **state)
     }
 }
 
-static void test_arguments_and_environment_arrive_untouched(void **state)
+TEST(test_arguments_and_environment_arrive_untouched)
 {
-    (void)state;
     run_shell("printf '%s|%s' \"$RUN_TEST\"", 0, false);
     assert_true(run_succeeded(&outcome.result));
     assert_string_equal(outcome.output, "from us|it's $HOME");
 }
 
-static void test_our_own_settings_do_not_reach_programs(void **state)
+TEST(test_our_own_settings_do_not_reach_programs)
 {
-    (void)state;
     assert_int_equal(setenv("PATRONI_SECRET", "x", 1), 0);
     assert_int_equal(setenv("PGBATON_SECRET", "x", 1), 0);
     run_shell("env | grep -c _SECRET #", 0, false);
     assert_string_equal(outcome.output, "0\n");
 }
 
-static void test_the_daemons_capabilities_do_not_reach_programs(void **state)
+TEST(test_the_daemons_capabilities_do_not_reach_programs)
 {
-    (void)state;
     if (!test_lend_capability()) {
         skip();
     }
@@ -166,122 +183,14 @@ static void test_the_daemons_capabilities_do_not_reach_programs(void **state)
     assert_int_equal(prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0), 0);
 }
 
-static void test_lines_come_as_they_are_written(void **state)
-{
-    (void)state;
-    run_shell("printf 'a\\rb\\n\\nc' >&2 #", 0, false);
-    assert_string_equal(outcome.lines, "[a][b]");
-    assert_string_equal(outcome.errors, "a\rb\n\nc");
-}
-
-static void test_of_long_output_the_end_is_kept(void **state)
-{
-    (void)state;
-    run_shell("seq 1 200000 #", 0, false);
-    assert_true(run_succeeded(&outcome.result));
-    assert_int_equal(strlen(outcome.output), RUN_OUTPUT_SIZE - 1);
-    assert_true(text_ends_with(outcome.output, "199999\n200000\n"));
-}
-
-static void test_a_program_that_takes_too_long_is_ended(void **state)
-{
-    uint64_t limit_ms = 100;
-    char text[128];
-
-    (void)state;
-    do { /* On a machine that is busy it may be ended before it has said anything. */
-        assert_true(limit_ms < PATIENCE_MS);
-        run_shell("echo waiting >&2; sleep 1000 #", limit_ms, false);
-        assert_true(outcome.result.timed_out);
-        limit_ms *= 4;
-    } while (outcome.errors[0] == '\0');
-    run_explain(&outcome.result, text, sizeof text);
-    assert_string_equal(text, "it timed out; last output: waiting");
-}
-
-static void test_the_first_error_explains_a_failure(void **state)
-{
-    static const struct {
-        const char *errors;
-        const char *want;
-    } cases[] = {
-        {"",                                                             "exit code 1"            },
-        {"one\ntwo \n\n",                                                "two"                    },
-        {"LOG:  x\nFATAL:  a\nLOG:  database system is shut down\n",     "FATAL:  a"              },
-        {"psql:x.sql:1: ERROR:  a\nHINT:  b\nERROR:  c\n",               "psql:x.sql:1: ERROR:  a"},
-        {"1 %\r2 %\rpg_basebackup: error: a\npg_basebackup: removing\n", "pg_basebackup: error: a"},
-        {"pg_rewind: fatal: a\n",                                        "pg_rewind: fatal: a"    },
-        {"0 errors: fine\nno\n",                                         "no"                     },
-    };
-
-    (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        const struct run_result result = {.exit_code = 1, .output = "", .errors = cases[i].errors};
-        char text[128];
-
-        run_explain(&result, text, sizeof text);
-        assert_string_equal(text, cases[i].want);
-    }
-}
-
-static void test_who_ignores_sigterm_is_killed_with_its_children(void **state)
-{
-    (void)state;
-    run_shell("trap '' TERM; (trap '' TERM; sleep 1000) & sleep 1000; sleep 1000 #", 0, true);
-    assert_true(outcome.result.killed);
-}
-
-static void test_a_descendant_that_keeps_the_pipe_is_not_waited_for(void **state)
-{
-    pid_t left;
-
-    (void)state;
-    run_shell("setsid sleep 1000 & echo $! #", 0, false);
-    assert_true(run_succeeded(&outcome.result));
-    left = (pid_t)strtol(outcome.output, NULL, 10);
-    assert_true(left > 0);
-    assert_int_equal(kill(left, SIGKILL), 0); /* It was still there. */
-}
-
-static void test_a_program_that_is_not_there_is_a_result_too(void **state)
-{
-    static struct run_spec spec;
-    char text[128];
-
-    (void)state;
-    run_spec_init(&spec);
-    run_spec_arg(&spec, "/nowhere/to/be/found");
-    finish(start(&spec), false);
-    assert_int_equal(outcome.result.exit_code, 127);
-    run_explain(&outcome.result, text, sizeof text);
-    assert_string_equal(
-        text, "could not start \"/nowhere/to/be/found\": no such file or directory");
-}
-
-static void test_a_command_line_that_does_not_fit_is_not_run_in_part(void **state)
-{
-    static struct run_spec spec;
-
-    (void)state;
-    run_spec_init(&spec);
-    run_spec_arg(&spec, "/bin/true");
-    for (int i = 0; i < RUN_ARGS_MAX; i++) {
-        run_spec_arg(&spec, "%d", i);
-    }
-    assert_true(spec.overflow);
-    finish(start(&spec), false);
-    assert_int_equal(outcome.result.exit_code, 127);
-}
-
 /* Its user may read a key, or write to a tablespace, by one of them. */
-static void test_a_program_of_another_user_has_all_groups_of_that_user_and_no_way_back(void **state)
+TEST(test_a_program_of_another_user_has_all_groups_of_that_user_and_no_way_back)
 {
     static const struct proc_user user = {
         .uid = 65534, .gid = 65534, .group_count = 2, .groups = {65534, 4711}
     };
     static struct run_spec spec;
 
-    (void)state;
     if (geteuid() != 0) {
         skip(); /* Only root can start one. */
     }
@@ -296,34 +205,40 @@ static void test_a_program_of_another_user_has_all_groups_of_that_user_and_no_wa
     assert_int_equal(geteuid(), 0);
 }
 
-static void test_a_script_can_open_its_output_by_name(void **state)
+TEST(test_lines_come_as_they_are_written)
 {
-    static const struct proc_user nobody = {.uid = 65534, .gid = 65534};
-    static const char *const scripts[] = {
-        "set -e; echo out >/dev/stdout; echo err >/dev/stderr; true",
-        "set -e; echo out >>/dev/fd/1; echo err >>/dev/fd/2; true",
-        "set -e; echo err | tee /dev/stderr | sed s/err/out/ >/proc/self/fd/1; true",
-    };
-
-    (void)state;
-    for (size_t i = 0; i < 2 * ARRAY_SIZE(scripts); i++) {
-        struct run_spec spec;
-
-        run_spec_init(&spec);
-        spec.user = i % 2 == 1 && geteuid() == 0 ? &nobody : NULL;
-        run_spec_shell(&spec, scripts[i / 2]);
-        finish(start(&spec), false);
-        assert_string_equal(outcome.errors, "err\n");
-        assert_string_equal(outcome.output, "out\n");
-        assert_int_equal(outcome.result.exit_code, 0);
-    }
+    run_shell("printf 'a\\rb\\n\\nc' >&2 #", 0, false);
+    assert_string_equal(outcome.lines, "[a][b]");
+    assert_string_equal(outcome.errors, "a\rb\n\nc");
 }
 
-static void test_a_limit_on_standstill_spares_a_program_that_works(void **state)
+TEST(test_of_long_output_the_end_is_kept)
+{
+    run_shell("seq 1 200000 #", 0, false);
+    assert_true(run_succeeded(&outcome.result));
+    assert_int_equal(strlen(outcome.output), RUN_OUTPUT_SIZE - 1);
+    assert_true(text_ends_with(outcome.output, "199999\n200000\n"));
+}
+
+TEST(test_a_program_that_takes_too_long_is_ended)
+{
+    uint64_t limit_ms = 100;
+    char text[128];
+
+    do { /* On a machine that is busy it may be ended before it has said anything. */
+        assert_true(limit_ms < PATIENCE_MS);
+        run_shell("echo waiting >&2; sleep 1000 #", limit_ms, false);
+        assert_true(outcome.result.timed_out);
+        limit_ms *= 4;
+    } while (outcome.errors[0] == '\0');
+    run_explain(&outcome.result, text, sizeof text);
+    assert_string_equal(text, "it timed out; last output: waiting");
+}
+
+TEST(test_a_limit_on_standstill_spares_a_program_that_works)
 {
     static struct run_spec spec;
 
-    (void)state;
     run_spec_init(&spec);
     spec.limit_ms = 1000;
     spec.limits_standstill = true;
@@ -335,7 +250,7 @@ static void test_a_limit_on_standstill_spares_a_program_that_works(void **state)
 
 /* Whoever opens a file with a lease waits for its holder, as for a disk that hangs. The kernel ends
  * that wait after 45 s. The script has no "#!", which is tested along the way. */
-static void test_the_loop_does_not_wait_until_a_program_can_be_read(void **state)
+TEST(test_the_loop_does_not_wait_until_a_program_can_be_read)
 {
     static const char script[] = "echo \"$1\"\n";
     static struct run_spec spec;
@@ -346,7 +261,6 @@ static void test_the_loop_does_not_wait_until_a_program_can_be_read(void **state
     struct err err;
     int fd;
 
-    (void)state;
     test_dir_make(dir);
     test_path(path, dir, "program");
     test_ok(file_replace(path, script, strlen(script), 0700, &err), &err);
@@ -368,28 +282,71 @@ static void test_the_loop_does_not_wait_until_a_program_can_be_read(void **state
     test_dir_remove(dir);
 }
 
-int main(void)
+TEST(test_the_first_error_explains_a_failure)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_output_and_exit_code_come_back),
-        cmocka_unit_test(test_a_script_can_open_its_output_by_name),
-        cmocka_unit_test(test_long_input_arrives_and_need_not_be_read),
-        cmocka_unit_test(test_arguments_and_environment_arrive_untouched),
-        cmocka_unit_test(test_our_own_settings_do_not_reach_programs),
-        cmocka_unit_test(test_the_daemons_capabilities_do_not_reach_programs),
-        cmocka_unit_test(
-            test_a_program_of_another_user_has_all_groups_of_that_user_and_no_way_back),
-        cmocka_unit_test(test_lines_come_as_they_are_written),
-        cmocka_unit_test(test_of_long_output_the_end_is_kept),
-        cmocka_unit_test(test_a_program_that_takes_too_long_is_ended),
-        cmocka_unit_test(test_a_limit_on_standstill_spares_a_program_that_works),
-        cmocka_unit_test(test_the_loop_does_not_wait_until_a_program_can_be_read),
-        cmocka_unit_test(test_the_first_error_explains_a_failure),
-        cmocka_unit_test(test_who_ignores_sigterm_is_killed_with_its_children),
-        cmocka_unit_test(test_a_descendant_that_keeps_the_pipe_is_not_waited_for),
-        cmocka_unit_test(test_a_program_that_is_not_there_is_a_result_too),
-        cmocka_unit_test(test_a_command_line_that_does_not_fit_is_not_run_in_part),
+    static const struct {
+        const char *errors;
+        const char *want;
+    } cases[] = {
+        {"",                                                             "exit code 1"            },
+        {"one\ntwo \n\n",                                                "two"                    },
+        {"LOG:  x\nFATAL:  a\nLOG:  database system is shut down\n",     "FATAL:  a"              },
+        {"psql:x.sql:1: ERROR:  a\nHINT:  b\nERROR:  c\n",               "psql:x.sql:1: ERROR:  a"},
+        {"1 %\r2 %\rpg_basebackup: error: a\npg_basebackup: removing\n", "pg_basebackup: error: a"},
+        {"pg_rewind: fatal: a\n",                                        "pg_rewind: fatal: a"    },
+        {"0 errors: fine\nno\n",                                         "no"                     },
     };
 
-    return cmocka_run_group_tests(tests, open_loop, close_loop);
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const struct run_result result = {.exit_code = 1, .output = "", .errors = cases[i].errors};
+        char text[128];
+
+        run_explain(&result, text, sizeof text);
+        assert_string_equal(text, cases[i].want);
+    }
+}
+
+TEST(test_who_ignores_sigterm_is_killed_with_its_children)
+{
+    run_shell("trap '' TERM; (trap '' TERM; sleep 1000) & sleep 1000; sleep 1000 #", 0, true);
+    assert_true(outcome.result.killed);
+}
+
+TEST(test_a_descendant_that_keeps_the_pipe_is_not_waited_for)
+{
+    pid_t left;
+
+    run_shell("setsid sleep 1000 & echo $! #", 0, false);
+    assert_true(run_succeeded(&outcome.result));
+    left = (pid_t)strtol(outcome.output, NULL, 10);
+    assert_true(left > 0);
+    assert_int_equal(kill(left, SIGKILL), 0); /* It was still there. */
+}
+
+TEST(test_a_program_that_is_not_there_is_a_result_too)
+{
+    static struct run_spec spec;
+    char text[128];
+
+    run_spec_init(&spec);
+    run_spec_arg(&spec, "/nowhere/to/be/found");
+    finish(start(&spec), false);
+    assert_int_equal(outcome.result.exit_code, 127);
+    run_explain(&outcome.result, text, sizeof text);
+    assert_string_equal(
+        text, "could not start \"/nowhere/to/be/found\": no such file or directory");
+}
+
+TEST(test_a_command_line_that_does_not_fit_is_not_run_in_part)
+{
+    static struct run_spec spec;
+
+    run_spec_init(&spec);
+    run_spec_arg(&spec, "/bin/true");
+    for (int i = 0; i < RUN_ARGS_MAX; i++) {
+        run_spec_arg(&spec, "%d", i);
+    }
+    assert_true(spec.overflow);
+    finish(start(&spec), false);
+    assert_int_equal(outcome.result.exit_code, 127);
 }

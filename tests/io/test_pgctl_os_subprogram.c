@@ -26,20 +26,20 @@
 static char dir[TEST_PATH_SIZE];
 static const struct proc_user *user; /* Who runs the subprogram; NULL: we do. */
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     user = NULL;
     test_dir_make(dir);
-    return chdir(dir);
+    assert_int_equal(chdir(dir), 0);
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     test_dir_remove(dir);
-    return chdir("/");
+    assert_int_equal(chdir("/"), 0);
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void put(const char *name, const char *text)
 {
@@ -96,44 +96,39 @@ static int recover(const char *script)
     return finish(start(SUBPROGRAM_RECOVER, dir, script));
 }
 
-static void test_a_server_that_is_ready_gets_a_fast_shutdown(void **state)
+TEST(test_a_server_that_is_ready_gets_a_fast_shutdown)
 {
-    (void)state;
     assert_int_equal(recover(SERVER "say 'ready   '; " SERVE), 12);
 }
 
-static void test_neither_a_stale_file_nor_a_standby_ends_the_recovery(void **state)
+TEST(test_neither_a_stale_file_nor_a_standby_ends_the_recovery)
 {
-    (void)state;
     put("postmaster.pid", "1\n.\n1600000000\n5432\n.\n\n1 1\nready   \n");
     assert_int_equal(recover(SERVER "sleep 0.5; say 'standby '; sleep 0.5; exit 7"), 7);
 }
 
-static void test_the_signal_reaches_the_server_behind_a_wrapper(void **state)
+TEST(test_the_signal_reaches_the_server_behind_a_wrapper)
 {
-    (void)state;
     put("server", SERVER "say 'ready   '; " SERVE);
     assert_int_equal(recover("sh ./server; exit $(($? + 10))"), 22);
 }
 
-static void test_a_cancelled_recovery_gets_an_immediate_shutdown(void **state)
+TEST(test_a_cancelled_recovery_gets_an_immediate_shutdown)
 {
     const pid_t pid = start(SUBPROGRAM_RECOVER, dir, SERVER "say starting; " SERVE);
 
-    (void)state;
     await_file("postmaster.pid");
     assert_int_equal(kill(pid, SIGTERM), 0);
     assert_int_equal(finish(pid), 13);
 }
 
 /* As after a build by root with a umask of 077. */
-static void test_another_user_runs_it_even_if_only_root_may_run_the_daemon(void **state)
+TEST(test_another_user_runs_it_even_if_only_root_may_run_the_daemon)
 {
     static const struct proc_user nobody = {.uid = 65534, .gid = 65534};
     struct stat before;
     int code;
 
-    (void)state;
     if (geteuid() != 0) {
         skip();
     }
@@ -146,20 +141,18 @@ static void test_another_user_runs_it_even_if_only_root_may_run_the_daemon(void 
     assert_int_equal(code, 7);
 }
 
-static void test_the_server_ends_if_its_watcher_is_killed(void **state)
+TEST(test_the_server_ends_if_its_watcher_is_killed)
 {
     const pid_t pid = start(SUBPROGRAM_RECOVER, dir, SERVER "say starting; " SERVE);
 
-    (void)state;
     await_file("postmaster.pid");
     assert_int_equal(kill(pid, SIGKILL), 0);
     assert_int_equal(finish(pid), 128 + SIGKILL);
     await_file("quit");
 }
 
-static void test_a_missing_program_is_a_failure(void **state)
+TEST(test_a_missing_program_is_a_failure)
 {
-    (void)state;
     assert_int_equal(recover(NULL), 127);
     assert_int_equal(finish(start(SUBPROGRAM_LIST_LOST, "list", NULL)), 1);
 }
@@ -189,11 +182,10 @@ static void assert_list(const char *expected)
     assert_string_equal(text, expected);
 }
 
-static void test_messages_are_cut_before_the_daemons_own_are_chosen(void **state)
+TEST(test_messages_are_cut_before_the_daemons_own_are_chosen)
 {
     char expected[512];
 
-    (void)state;
     assert_int_equal(
         list(
             "list", "echo other; printf '%100000s\\n%-100000s\\n%s' \"$own\" \"$own\" \"$own\"",
@@ -204,28 +196,25 @@ static void test_messages_are_cut_before_the_daemons_own_are_chosen(void **state
     assert_list(expected);
 }
 
-static void test_a_long_list_is_whole(void **state)
+TEST(test_a_long_list_is_whole)
 {
     struct stat info;
 
-    (void)state;
     assert_int_equal(list("list", "true", "seq 1000000 1499999"), 0);
     assert_int_equal(stat("list", &info), 0);
     assert_int_equal(info.st_size, 500000 * 8);
 }
 
-static void test_messages_that_fail_or_hang_do_not_cost_the_transactions(void **state)
+TEST(test_messages_that_fail_or_hang_do_not_cost_the_transactions)
 {
-    (void)state;
     assert_int_equal(list("list", "exit 2", "echo commit"), 0);
     assert_list("commit\n");
     assert_int_equal(list("list", "echo \"$own\"; sleep 17; echo \"$own\"", "echo commit"), 0);
     assert_list(LOST_OWN_MESSAGE "\ncommit\n");
 }
 
-static void test_a_list_that_is_not_whole_is_a_failure(void **state)
+TEST(test_a_list_that_is_not_whole_is_a_failure)
 {
-    (void)state;
     assert_int_equal(list("list", "true", "echo commit; kill -KILL $$"), 1);
     assert_list("commit\n");
     assert_int_equal(list("list", "true", "exit 2"), 1);
@@ -233,24 +222,8 @@ static void test_a_list_that_is_not_whole_is_a_failure(void **state)
     assert_int_equal(list("missing/list", "true", "echo commit"), 1);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
 int main(int argc, char *argv[])
 {
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_server_that_is_ready_gets_a_fast_shutdown),
-        TEST(test_neither_a_stale_file_nor_a_standby_ends_the_recovery),
-        TEST(test_the_signal_reaches_the_server_behind_a_wrapper),
-        TEST(test_a_cancelled_recovery_gets_an_immediate_shutdown),
-        TEST(test_another_user_runs_it_even_if_only_root_may_run_the_daemon),
-        TEST(test_the_server_ends_if_its_watcher_is_killed),
-        TEST(test_a_missing_program_is_a_failure),
-        TEST(test_messages_are_cut_before_the_daemons_own_are_chosen),
-        TEST(test_a_long_list_is_whole),
-        TEST(test_messages_that_fail_or_hang_do_not_cost_the_transactions),
-        TEST(test_a_list_that_is_not_whole_is_a_failure),
-    };
-
     subprogram_run_if_named(argc, argv);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

@@ -84,13 +84,12 @@ static void stop_pooler(void)
     pooler = 0;
 }
 
-static int create_all(void **state)
+static void create_all(void)
 {
     char settings[TEST_PATH_SIZE];
     char users[TEST_PATH_SIZE];
     char text[1024];
 
-    (void)state;
     postgres_create(&server);
     postgres_start(&server, true);
     port = postgres_free_port();
@@ -109,27 +108,25 @@ static int create_all(void **state)
     start_pooler();
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(uv_timer_init(&loop, &ticks), 0);
-    return 0;
 }
 
-static int destroy_all(void **state)
+static void destroy_all(void)
 {
-    (void)state;
     uv_close((uv_handle_t *)&ticks, NULL);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
     stop_pooler();
     postgres_destroy(&server);
-    return 0;
 }
 
-static int open_one(void **state)
+AROUND_ALL_TESTS(create_all, destroy_all);
+
+static void open_one(void)
 {
     struct tree tree;
     struct node *hosts;
     struct node *map;
 
-    (void)state;
     tree_init(&tree, memory, sizeof memory);
     hosts = tree_list(&tree);
     tree_append(hosts, tree_string(&tree, server.dir));
@@ -146,7 +143,6 @@ static int open_one(void **state)
     assert_int_equal(uv_timer_start(&ticks, on_tick, 10, 10), 0);
     pgbouncer = pgbouncer_open(&loop, &conf);
     pgbouncer_lead_to(pgbouncer, "127.0.0.1", server.port);
-    return 0;
 }
 
 static void close_it(void)
@@ -157,14 +153,14 @@ static void close_it(void)
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0); /* It ends by itself. */
 }
 
-static int close_one(void **state)
+static void close_one(void)
 {
-    (void)state;
     if (pgbouncer != NULL) {
         close_it();
     }
-    return 0;
 }
+
+AROUND_EACH_TEST(open_one, close_one);
 
 static void run_once(uint64_t since_ms, const char *words)
 {
@@ -222,11 +218,10 @@ static uint32_t count_sleepers(void)
     return (uint32_t)(cell[0] - '0');
 }
 
-static void test_clients_are_led_to_the_primary(void **state)
+TEST(test_clients_are_led_to_the_primary)
 {
     const uint64_t since_ms = clock_boot_ms();
 
-    (void)state;
     /* PgBouncer refuses every client until it has read the first database from its file. */
     while (wait_for_end(begin("SELECT 1")) != 0) {
         run_once(since_ms, "the first client comes through");
@@ -251,13 +246,12 @@ static pid_t begin_long(void)
     return pid;
 }
 
-static void test_clients_wait_after_their_transaction(void **state)
+TEST(test_clients_wait_after_their_transaction)
 {
     pid_t waiting;
     pid_t working;
     int status = 0;
 
-    (void)state;
     working = begin_long();
     pgbouncer_hold(pgbouncer, true);
     for (uint32_t i = 0; i < 30; i++) {
@@ -281,13 +275,12 @@ static void test_clients_wait_after_their_transaction(void **state)
 }
 
 /* PgBouncer would take a login that it breaks off for a failed one, and refuse its next clients. */
-static void test_a_pause_breaks_off_no_login(void **state)
+TEST(test_a_pause_breaks_off_no_login)
 {
     pid_t working;
     pid_t late;
     int status = 0;
 
-    (void)state;
     working = begin_long(); /* It has the only connection. */
     assert_int_equal(kill(server.pid, SIGSTOP), 0);
     late = begin("SELECT 1"); /* PgBouncer logs in for it. */
@@ -323,7 +316,7 @@ static uint32_t count_in_log(const char *words)
 }
 
 /* PgBouncer can crash if a RELOAD comes in the middle of its TLS handshake with the server. */
-static void test_a_reload_waits_for_a_login(void **state)
+TEST(test_a_reload_waits_for_a_login)
 {
     const uint64_t since_ms = clock_boot_ms();
     uint32_t connections;
@@ -333,7 +326,6 @@ static void test_a_reload_waits_for_a_login(void **state)
     pid_t working;
     pid_t late;
 
-    (void)state;
     pgbouncer_hold(pgbouncer, true); /* It closes the connections of earlier tests. */
     until_held();
     pgbouncer_hold(pgbouncer, false);
@@ -359,12 +351,11 @@ static void test_a_reload_waits_for_a_login(void **state)
 }
 
 /* Nobody waits for its end any more. */
-static void test_a_transaction_goes_on_after_a_pause_that_is_given_up(void **state)
+TEST(test_a_transaction_goes_on_after_a_pause_that_is_given_up)
 {
     pid_t working;
     int status = 0;
 
-    (void)state;
     working = begin_long();
     pgbouncer_hold(pgbouncer, true);
     for (uint32_t i = 0; i < 30; i++) {
@@ -378,11 +369,10 @@ static void test_a_transaction_goes_on_after_a_pause_that_is_given_up(void **sta
 }
 
 /* Meanwhile it would refuse each new transaction of a pool whose last login has failed. */
-static void test_after_a_crash_clients_wait_until_pgbouncer_may_log_in_again(void **state)
+TEST(test_after_a_crash_clients_wait_until_pgbouncer_may_log_in_again)
 {
     uint64_t since_ms;
 
-    (void)state;
     until_succeeded(begin("SELECT 1"));
     since_ms = clock_boot_ms();
     pgbouncer_hold_at_once(pgbouncer);
@@ -395,9 +385,8 @@ static void test_after_a_crash_clients_wait_until_pgbouncer_may_log_in_again(voi
     until_succeeded(begin("SELECT 1"));
 }
 
-static void test_the_end_lets_clients_through(void **state)
+TEST(test_the_end_lets_clients_through)
 {
-    (void)state;
     pgbouncer_hold(pgbouncer, true);
     until_held();
     close_it();
@@ -415,7 +404,7 @@ static void until_child_runs(void)
     }
 }
 
-static void test_clients_continue_if_the_daemon_is_killed_during_a_pause(void **state)
+TEST(test_clients_continue_if_the_daemon_is_killed_during_a_pause)
 {
     pid_t daemon;
     int status = 0;
@@ -424,7 +413,8 @@ static void test_clients_continue_if_the_daemon_is_killed_during_a_pause(void **
     daemon = fork();
     assert_int_not_equal(daemon, -1);
     if (daemon == 0) {
-        if (uv_loop_fork(&loop) == 0 && open_one(state) == 0) {
+        if (uv_loop_fork(&loop) == 0) {
+            open_one();
             pgbouncer_hold(pgbouncer, true);
             until_held();
             until_child_runs();
@@ -438,7 +428,7 @@ static void test_clients_continue_if_the_daemon_is_killed_during_a_pause(void **
 }
 
 /* The one before was killed, and PgBouncer is paused. */
-static void test_the_next_daemon_lets_clients_through(void **state)
+TEST(test_the_next_daemon_lets_clients_through)
 {
     char command[TEST_PATH_SIZE + 100];
     char log[TEST_PATH_SIZE];
@@ -454,13 +444,12 @@ static void test_the_next_daemon_lets_clients_through(void **state)
     test_path(log, server.dir, "log");
     assert_int_not_equal(waitpid(postgres_start_program(log, argv), &status, 0), -1);
     assert_int_equal(status, 0);
-    assert_int_equal(open_one(state), 0);
+    open_one();
     until_succeeded(begin("SELECT 1"));
 }
 
-static void test_a_pgbouncer_that_is_gone_holds_up_nobody(void **state)
+TEST(test_a_pgbouncer_that_is_gone_holds_up_nobody)
 {
-    (void)state;
     stop_pooler();
     pgbouncer_hold(pgbouncer, true);
     until_held();
@@ -474,20 +463,6 @@ static void test_a_pgbouncer_that_is_gone_holds_up_nobody(void **state)
 
 int main(int argc, char *argv[])
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, open_one, close_one)
-    const struct CMUnitTest tests[] = {
-        TEST(test_clients_are_led_to_the_primary),
-        TEST(test_clients_wait_after_their_transaction),
-        TEST(test_a_pause_breaks_off_no_login),
-        TEST(test_a_reload_waits_for_a_login),
-        TEST(test_a_transaction_goes_on_after_a_pause_that_is_given_up),
-        TEST(test_after_a_crash_clients_wait_until_pgbouncer_may_log_in_again),
-        TEST(test_the_end_lets_clients_through),
-        TEST(test_clients_continue_if_the_daemon_is_killed_during_a_pause),
-        TEST(test_the_next_daemon_lets_clients_through),
-        TEST(test_a_pgbouncer_that_is_gone_holds_up_nobody),
-    };
-
     subprogram_run_if_named(argc, argv);
-    return cmocka_run_group_tests(tests, create_all, destroy_all);
+    return test_run_all();
 }

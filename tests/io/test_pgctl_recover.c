@@ -67,12 +67,11 @@ PRINTF(1, 2) static void shell(const char *format, ...)
     assert_int_equal(system(command), 0); /* NOLINT(cert-env33-c): fixed words. */
 }
 
-static int make_backup(void **state)
+static void make_backup(void)
 {
     char line[TEST_PATH_SIZE + 64];
     char segment[64];
 
-    (void)state;
     log_set_sink(write_log);
     postgres_create(&source);
     test_path(archive, source.dir, "archive");
@@ -90,16 +89,15 @@ static int make_backup(void **state)
     postgres_sql(&source, "INSERT INTO t VALUES (3)");
     query_run(source.port, "SELECT pg_walfile_name(pg_switch_wal())", segment, sizeof segment);
     shell("until test -e %s/%s; do sleep 0.1; done", archive, segment);
-    return 0;
 }
 
-static int remove_backup(void **state)
+static void remove_backup(void)
 {
-    (void)state;
     postgres_destroy(&backup);
     postgres_destroy(&source);
-    return 0;
 }
+
+AROUND_ALL_TESTS(make_backup, remove_backup);
 
 /* --- The node. --- */
 
@@ -208,12 +206,11 @@ static void open_node(void)
     WAIT_FOR(node.facts.guard_ok && node.facts.run == PG_RUN_STOPPED);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
     char raft[TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     memset(&node, 0, sizeof node);
     assert_int_equal(uv_loop_init(&node.loop), 0);
     assert_int_equal(uv_timer_init(&node.loop, &node.heartbeat), 0);
@@ -224,7 +221,6 @@ static int set_up(void **state)
     test_path(raft, node.dir, "raft");
     test_ok(file_make_dirs(raft, 0755, &err), &err);
     node.port = postgres_free_port();
-    return 0;
 }
 
 static enum pg_result run_action(struct pg_action action)
@@ -262,9 +258,8 @@ static void end_guard(void)
     (void)close(fd);
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     do_action((struct pg_action){.kind = PG_ACTION_STOP, .stop = PG_STOP_KILL});
     end_guard();
     local_close(node.local);
@@ -275,8 +270,9 @@ static int tear_down(void **state)
     (void)uv_run(&node.loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&node.loop), 0);
     test_dir_remove(node.dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void assert_at_target(void)
 {
@@ -296,9 +292,8 @@ static bool has_file(const char *name)
 
 /* --- Tests. --- */
 
-static void test_a_method_of_the_settings_restores_a_backup_to_its_target(void **state)
+TEST(test_a_method_of_the_settings_restores_a_backup_to_its_target)
 {
-    (void)state;
     open_node();
     do_action((struct pg_action){.kind = PG_ACTION_INITDB});
     assert_true(node.facts.was_primary && node.facts.shut_down_cleanly);
@@ -310,13 +305,12 @@ static void test_a_method_of_the_settings_restores_a_backup_to_its_target(void *
 
 /* As pgBackRest leaves it: with recovery.signal, and the target in postgresql.auto.conf. The record
  * is that of the old cluster. */
-static void test_a_backup_that_somebody_restored_is_recovered_to_its_target(void **state)
+TEST(test_a_backup_that_somebody_restored_is_recovered_to_its_target)
 {
     char path[TEST_PATH_SIZE];
     char text[RECORD_TEXT_SIZE + TEST_PATH_SIZE];
     struct err err;
 
-    (void)state;
     shell("cp -a %s %s", backup.data, node.data);
     shell("cd %s; touch recovery.signal; chown postgres recovery.signal", node.data);
     /* Where the server was whose backup this is. */
@@ -374,12 +368,11 @@ static bool await_end_of_server(void)
 }
 
 /* The server promotes itself at its target, and no guard knows it. */
-static void test_a_daemon_that_is_killed_during_the_recovery_leaves_no_server(void **state)
+TEST(test_a_daemon_that_is_killed_during_the_recovery_leaves_no_server)
 {
     bool has_ended;
     pid_t daemon;
 
-    (void)state;
     shell("cp -a %s %s", backup.data, node.data);
     shell(
         "cd %s; touch recovery.signal; chown postgres recovery.signal;"
@@ -404,11 +397,10 @@ static void test_a_daemon_that_is_killed_during_the_recovery_leaves_no_server(vo
 }
 
 /* Nothing but another copy helps, and its PostgreSQL accepts no connection that could tell. */
-static void test_a_backup_that_lacks_removed_wal_says_so(void **state)
+TEST(test_a_backup_that_lacks_removed_wal_says_so)
 {
     struct pg_action follow = {.kind = PG_ACTION_FOLLOW};
 
-    (void)state;
     postgres_sql(&source, "CREATE ROLE repl LOGIN REPLICATION PASSWORD 'secret'");
     for (uint32_t i = 0; i < 4; i++) {
         postgres_sql(&source, "SELECT pg_logical_emit_message(false, 'test', 'more')");
@@ -441,12 +433,11 @@ static struct pg_action clone_alone(void)
 }
 
 /* Not only to the end of the backup, and not on a timeline of its own. */
-static void test_a_replica_is_made_from_a_backup_and_the_archive(void **state)
+TEST(test_a_replica_is_made_from_a_backup_and_the_archive)
 {
     char command[TEST_PATH_SIZE + 16];
     char cell[64];
 
-    (void)state;
     (void)snprintf(command, sizeof command, "cp %s/%%f %%p", archive);
     node.restore_command = command;
     open_node();
@@ -466,12 +457,11 @@ static void test_a_replica_is_made_from_a_backup_and_the_archive(void **state)
 }
 
 /* Else the daemon would end because of the one, and wait for ever with the other. */
-static void test_a_backup_that_cannot_be_used_is_not_taken_for_data(void **state)
+TEST(test_a_backup_that_cannot_be_used_is_not_taken_for_data)
 {
     struct pg_action action = clone_alone();
     enum pg_result result;
 
-    (void)state;
     open_node();
     action.system_identifier = 1;
     assert_int_equal(run_action(action), PG_RESULT_FAILED);
@@ -492,19 +482,8 @@ static void test_a_backup_that_cannot_be_used_is_not_taken_for_data(void **state
     assert_int_equal(node.facts.data, PG_DATA_PARTIAL);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
 int main(int argc, char *argv[])
 {
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_method_of_the_settings_restores_a_backup_to_its_target),
-        TEST(test_a_backup_that_somebody_restored_is_recovered_to_its_target),
-        TEST(test_a_daemon_that_is_killed_during_the_recovery_leaves_no_server),
-        TEST(test_a_backup_that_lacks_removed_wal_says_so),
-        TEST(test_a_replica_is_made_from_a_backup_and_the_archive),
-        TEST(test_a_backup_that_cannot_be_used_is_not_taken_for_data),
-    };
-
     subprogram_run_if_named(argc, argv);
-    return cmocka_run_group_tests(tests, make_backup, remove_backup);
+    return test_run_all();
 }

@@ -228,12 +228,11 @@ static void run_until_sent(void)
 
 /* --- Queries --- */
 
-static void test_a_query_is_answered(void **state)
+TEST(test_a_query_is_answered)
 {
     struct client client = {0};
     const struct answer *answer;
 
-    (void)state;
     open_up(&client);
     answer = ask_and_wait(&client, "SELECT 'a', NULL UNION ALL SELECT 'b', 'c'");
     assert_int_equal(answer->failure, SQL_FAILURE_NONE);
@@ -244,11 +243,79 @@ static void test_a_query_is_answered(void **state)
     close_now(&client);
 }
 
-static void test_null_is_told_from_an_empty_text(void **state)
+static const struct answer *tell_secret(struct client *client, const char *text)
+{
+    const uint32_t want = client->answer_count + 1;
+    struct err err;
+
+    test_ok(sql_query_secret(client->sql, text, 0, note_answer, client, &err), &err);
+    run_until(&client->answer_count, want);
+    return &client->answers[want - 1];
+}
+
+static bool is_in_log(const char *word)
+{
+    char path[TEST_PATH_SIZE];
+    char *log = NULL;
+    struct err err;
+    bool is_found;
+
+    test_path(path, server.dir, "log");
+    test_ok(file_read_alloc(path, (size_t)1 << 26, &log, NULL, &err), &err);
+    is_found = strstr(log, word) != NULL;
+    free(log);
+    return is_found;
+}
+
+TEST(test_a_secret_is_in_no_view_and_no_log_even_if_its_statement_fails)
+{
+    static const char *const records[] = {
+        "SET log_statement = 'all'", "SET log_min_duration_statement = 0",
+        "SET log_min_duration_sample = 0", "SET log_transaction_sample_rate = 1",
+        "SET debug_print_parse = on"};
+    struct client client = {0};
+    const struct answer *answer;
+
+    open_up(&client);
+    ask_and_wait(&client, "CREATE EXTENSION pg_stat_statements SCHEMA public");
+    for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
+        ask_and_wait(&client, records[i]);
+    }
+    ask_and_wait(&client, "CREATE ROLE plain PASSWORD 'shown-word'");
+    /* The rollback takes back what hides the first statement. */
+    ask_and_wait(&client, "BEGIN");
+    answer = tell_secret(&client, "ALTER ROLE missing PASSWORD 'hidden-word'");
+    assert_string_equal(answer->sqlstate, "42704");
+    answer = tell_secret(
+        &client, "ALTER ROLE plain PASSWORD 'hidden-word';"
+                 " SELECT count(*) FROM pg_stat_activity WHERE query ~ 'hidden-word'");
+    assert_string_equal(answer->first_cell, "0");
+    answer = ask_and_wait(
+        &client, "SELECT string_agg(substring(query FROM '\\w+-word'), ' ')"
+                 " FROM public.pg_stat_statements");
+    close_now(&client);
+    assert_string_equal(answer->first_cell, "shown-word");
+    assert_true(is_in_log("shown-word"));
+    assert_false(is_in_log("hidden-word"));
+}
+
+TEST(test_a_secret_is_not_sent_if_the_session_cannot_hide_it)
+{
+    struct client client = {0};
+    const struct answer *answer;
+
+    open_up(&client);
+    ask_and_wait(&client, "SET ROLE pg_monitor");
+    assert_string_equal(tell_secret(&client, "SELECT 'unsent'")->sqlstate, SQL_NOT_PERMITTED);
+    answer = ask_and_wait(&client, "SELECT 'next'");
+    close_now(&client);
+    assert_string_equal(answer->first_cell, "next");
+}
+
+TEST(test_null_is_told_from_an_empty_text)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     assert_string_equal(ask_and_wait(&client, "SELECT NULL")->first_cell, "(null)");
     assert_string_equal(ask_and_wait(&client, "SELECT ''")->first_cell, "");
@@ -256,11 +323,10 @@ static void test_null_is_told_from_an_empty_text(void **state)
     close_now(&client);
 }
 
-static void test_queries_queued_before_the_connection_is_up_run_in_order(void **state)
+TEST(test_queries_queued_before_the_connection_is_up_run_in_order)
 {
     struct client client = {0};
 
-    (void)state;
     open_tcp(&client, "127.0.0.1");
     for (uint32_t i = 0; i < SQL_QUEUE_MAX; i++) {
         char text[32];
@@ -275,12 +341,11 @@ static void test_queries_queued_before_the_connection_is_up_run_in_order(void **
     close_now(&client);
 }
 
-static void test_the_queue_refuses_the_newest_when_it_is_full(void **state)
+TEST(test_the_queue_refuses_the_newest_when_it_is_full)
 {
     struct client client = {0};
     struct err err;
 
-    (void)state;
     open_tcp(&client, "127.0.0.1");
     for (uint32_t i = 0; i < SQL_QUEUE_MAX; i++) {
         ask(&client, "SELECT 1");
@@ -291,12 +356,11 @@ static void test_the_queue_refuses_the_newest_when_it_is_full(void **state)
     close_now(&client);
 }
 
-static void test_an_error_of_a_statement_leaves_the_connection_up(void **state)
+TEST(test_an_error_of_a_statement_leaves_the_connection_up)
 {
     struct client client = {0};
     const struct answer *answer;
 
-    (void)state;
     open_up(&client);
     answer = ask_and_wait(&client, "SELECT 1/0");
     assert_int_equal(answer->failure, SQL_FAILURE_STATEMENT);
@@ -310,12 +374,11 @@ static void test_an_error_of_a_statement_leaves_the_connection_up(void **state)
     close_now(&client);
 }
 
-static void test_of_several_statements_the_last_one_counts(void **state)
+TEST(test_of_several_statements_the_last_one_counts)
 {
     struct client client = {0};
     const struct answer *answer;
 
-    (void)state;
     open_up(&client);
     answer = ask_and_wait(&client, "SELECT 'first'; SET application_name = 'x'; SELECT 'last'");
     assert_string_equal(answer->first_cell, "last");
@@ -323,12 +386,11 @@ static void test_of_several_statements_the_last_one_counts(void **state)
     close_now(&client);
 }
 
-static void test_the_first_error_ends_a_text_of_several_statements(void **state)
+TEST(test_the_first_error_ends_a_text_of_several_statements)
 {
     struct client client = {0};
     const struct answer *answer;
 
-    (void)state;
     open_up(&client);
     answer = ask_and_wait(&client, "SELECT 'first'; SELECT 1/0; SELECT 'last'");
     assert_string_equal(answer->sqlstate, "22012");
@@ -336,22 +398,20 @@ static void test_the_first_error_ends_a_text_of_several_statements(void **state)
     close_now(&client);
 }
 
-static void test_a_transaction_that_has_failed_does_not_fail_the_next_query(void **state)
+TEST(test_a_transaction_that_has_failed_does_not_fail_the_next_query)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     assert_string_equal(ask_and_wait(&client, "BEGIN; SELECT 1/0; COMMIT")->sqlstate, "22012");
     assert_int_equal(ask_and_wait(&client, "SELECT 1")->row_count, 1);
     close_now(&client);
 }
 
-static void test_a_warning_is_handed_on_and_a_notice_is_not(void **state)
+TEST(test_a_warning_is_handed_on_and_a_notice_is_not)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     (void)ask_and_wait(
         &client, "DO $$BEGIN RAISE NOTICE 'no'; RAISE WARNING 'one'; RAISE WARNING 'two'; END$$");
@@ -361,13 +421,12 @@ static void test_a_warning_is_handed_on_and_a_notice_is_not(void **state)
     close_now(&client);
 }
 
-static void test_a_large_query_and_a_large_answer_pass(void **state)
+TEST(test_a_large_query_and_a_large_answer_pass)
 {
     const size_t size = 8U << 20;
     char *text = malloc(size);
     struct client client = {0};
 
-    (void)state;
     assert_non_null(text);
     memset(text, ' ', size);
     memcpy(text, "SELECT repeat('x', 1000) FROM generate_series(1, 20000) --", 58);
@@ -378,11 +437,10 @@ static void test_a_large_query_and_a_large_answer_pass(void **state)
     close_now(&client);
 }
 
-static void test_copy_is_refused_and_ends_the_connection(void **state)
+TEST(test_copy_is_refused_and_ends_the_connection)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     ask(&client, "COPY (SELECT 1) TO STDOUT");
     run_until(&client.failed, 1);
@@ -393,7 +451,7 @@ static void test_copy_is_refused_and_ends_the_connection(void **state)
 }
 
 /* Whoever asks wants to know whether the server would send its WAL. */
-static void test_a_stream_of_wal_is_no_other_failure(void **state)
+TEST(test_a_stream_of_wal_is_no_other_failure)
 {
     const struct sql_setting settings[] = {
         {"host",        server.dir      },
@@ -409,7 +467,6 @@ static void test_a_stream_of_wal_is_no_other_failure(void **state)
     struct client client = {0};
     struct err err;
 
-    (void)state;
     test_ok(sql_open(&client.sql, &loop, &all, &events, &client, &err), &err);
     ask(&client, "START_REPLICATION PHYSICAL 0/1000000 TIMELINE 1");
     run_until(&client.failed, 1);
@@ -419,7 +476,7 @@ static void test_a_stream_of_wal_is_no_other_failure(void **state)
 
 /* --- Settings --- */
 
-static void test_values_of_settings_are_not_interpreted(void **state)
+TEST(test_values_of_settings_are_not_interpreted)
 {
     const struct sql_setting settings[] = {
         {"host",             server.dir                       },
@@ -430,7 +487,6 @@ static void test_values_of_settings_are_not_interpreted(void **state)
     };
     struct client client = {0};
 
-    (void)state;
     open_with(&client, settings, ARRAY_SIZE(settings), DEADLINE_MS);
     run_until(&client.failed, 1);
     /* It is the name of a database, which does not exist. */
@@ -439,7 +495,7 @@ static void test_values_of_settings_are_not_interpreted(void **state)
     close_now(&client);
 }
 
-static void test_an_application_name_may_hold_any_character(void **state)
+TEST(test_an_application_name_may_hold_any_character)
 {
     const struct sql_setting settings[] = {
         {"host",             server.dir              },
@@ -449,14 +505,13 @@ static void test_an_application_name_may_hold_any_character(void **state)
     };
     struct client client = {0};
 
-    (void)state;
     open_with(&client, settings, ARRAY_SIZE(settings), DEADLINE_MS);
     assert_string_equal(
         ask_and_wait(&client, "SHOW application_name")->first_cell, "it's \\ host=elsewhere");
     close_now(&client);
 }
 
-static void test_settings_that_cannot_be_kept_are_refused(void **state)
+TEST(test_settings_that_cannot_be_kept_are_refused)
 {
     char long_text[1100];
     struct sql_setting many[SQL_SETTINGS_MAX];
@@ -471,7 +526,6 @@ static void test_settings_that_cannot_be_kept_are_refused(void **state)
     struct sql *sql = NULL;
     struct err err;
 
-    (void)state;
     memset(long_text, 'x', sizeof long_text - 1);
     long_text[sizeof long_text - 1] = '\0';
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -488,14 +542,13 @@ static void test_settings_that_cannot_be_kept_are_refused(void **state)
     assert_null(sql);
 }
 
-static void test_a_key_libpq_does_not_know_fails_like_a_connection(void **state)
+TEST(test_a_key_libpq_does_not_know_fails_like_a_connection)
 {
     const struct sql_setting settings[] = {
         {"no_such_key", "1"}
     };
     struct client client = {0};
 
-    (void)state;
     open_with(&client, settings, ARRAY_SIZE(settings), DEADLINE_MS);
     run_until(&client.failed, 1);
     assert_int_equal(client.failure, SQL_FAILURE_OTHER);
@@ -503,7 +556,7 @@ static void test_a_key_libpq_does_not_know_fails_like_a_connection(void **state)
     close_now(&client);
 }
 
-static void test_literals_and_identifiers_are_quoted(void **state)
+TEST(test_literals_and_identifiers_are_quoted)
 {
     static const struct {
         const char *string;
@@ -517,7 +570,6 @@ static void test_literals_and_identifiers_are_quoted(void **state)
         {"a\\'b", " E'a\\\\''b'", "\"a\\'b\"" },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char buffer[64];
         struct text text;
@@ -532,12 +584,11 @@ static void test_literals_and_identifiers_are_quoted(void **state)
 }
 
 /* It quotes only with a connection at hand. This one leads nowhere, which is enough. */
-static void test_libpq_quotes_in_the_same_way(void **state)
+TEST(test_libpq_quotes_in_the_same_way)
 {
     PGconn *conn = PQconnectStart("host=/nowhere");
     char string[] = "..";
 
-    (void)state;
     for (int i = 0; i < 127 * 127; i++) {
         char buffer[32];
         struct text text;
@@ -560,14 +611,13 @@ static void test_libpq_quotes_in_the_same_way(void **state)
     PQfinish(conn);
 }
 
-static void test_the_server_reads_back_a_quoted_literal(void **state)
+TEST(test_the_server_reads_back_a_quoted_literal)
 {
     static const char string[] = "it's \"\\' all''\\\\ one";
     char buffer[128];
     struct client client = {0};
     struct text text;
 
-    (void)state;
     text_init(&text, buffer, sizeof buffer);
     text_add(&text, "SELECT");
     sql_add_literal(&text, string);
@@ -594,7 +644,7 @@ static void fail_to_connect(
     close_now(&client);
 }
 
-static void test_a_closed_port_is_refused(void **state)
+TEST(test_a_closed_port_is_refused)
 {
     char port[8];
     const struct sql_setting settings[] = {
@@ -603,12 +653,11 @@ static void test_a_closed_port_is_refused(void **state)
         {"user", "postgres" },
     };
 
-    (void)state;
     (void)snprintf(port, sizeof port, "%u", postgres_free_port());
     fail_to_connect(settings, ARRAY_SIZE(settings), SQL_FAILURE_REFUSED);
 }
 
-static void test_a_missing_socket_is_refused(void **state)
+TEST(test_a_missing_socket_is_refused)
 {
     const struct sql_setting settings[] = {
         {"host", "/nonexistent"  },
@@ -616,11 +665,10 @@ static void test_a_missing_socket_is_refused(void **state)
         {"user", "postgres"      },
     };
 
-    (void)state;
     fail_to_connect(settings, ARRAY_SIZE(settings), SQL_FAILURE_REFUSED);
 }
 
-static void test_a_wrong_password_is_a_matter_of_authentication(void **state)
+TEST(test_a_wrong_password_is_a_matter_of_authentication)
 {
     const struct sql_setting settings[] = {
         {"host",     "127.0.0.1"     },
@@ -629,11 +677,10 @@ static void test_a_wrong_password_is_a_matter_of_authentication(void **state)
         {"password", "wrong"         },
     };
 
-    (void)state;
     fail_to_connect(settings, ARRAY_SIZE(settings), SQL_FAILURE_AUTH);
 }
 
-static void test_a_missing_password_is_a_matter_of_authentication(void **state)
+TEST(test_a_missing_password_is_a_matter_of_authentication)
 {
     const struct sql_setting settings[] = {
         {"host",     "127.0.0.1"     },
@@ -642,12 +689,11 @@ static void test_a_missing_password_is_a_matter_of_authentication(void **state)
         {"passfile", "/nonexistent"  },
     };
 
-    (void)state;
     fail_to_connect(settings, ARRAY_SIZE(settings), SQL_FAILURE_AUTH);
 }
 
 /* A label of 64 characters: the resolver refuses it without asking anybody. */
-static void test_a_name_that_cannot_be_looked_up_fails(void **state)
+TEST(test_a_name_that_cannot_be_looked_up_fails)
 {
     const struct sql_setting settings[] = {
         {"host", "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"},
@@ -655,15 +701,13 @@ static void test_a_name_that_cannot_be_looked_up_fails(void **state)
         {"user", "postgres"                                                        },
     };
 
-    (void)state;
     fail_to_connect(settings, ARRAY_SIZE(settings), SQL_FAILURE_OTHER);
 }
 
-static void test_a_name_is_looked_up(void **state)
+TEST(test_a_name_is_looked_up)
 {
     struct client client = {0};
 
-    (void)state;
     /* It may have an IPv6 address as well, where nobody listens: then the next one is tried. */
     open_tcp(&client, "localhost");
     assert_string_equal(
@@ -685,7 +729,7 @@ static int open_silent_listener(char port[8])
     return fd;
 }
 
-static void test_a_server_that_says_nothing_is_given_up_at_the_deadline(void **state)
+TEST(test_a_server_that_says_nothing_is_given_up_at_the_deadline)
 {
     char port[8];
     const struct sql_setting settings[] = {
@@ -697,7 +741,6 @@ static void test_a_server_that_says_nothing_is_given_up_at_the_deadline(void **s
     const uint64_t started_ms = clock_boot_ms();
     struct client client = {0};
 
-    (void)state;
     open_with(&client, settings, ARRAY_SIZE(settings), 100);
     run_until(&client.failed, 1);
     assert_int_equal(client.failure, SQL_FAILURE_TIMEOUT);
@@ -706,12 +749,11 @@ static void test_a_server_that_says_nothing_is_given_up_at_the_deadline(void **s
     assert_int_equal(close(listener), 0);
 }
 
-static void test_a_server_with_every_connection_taken_says_so(void **state)
+TEST(test_a_server_with_every_connection_taken_says_so)
 {
     struct client clients[MAX_CONNECTIONS] = {0};
     struct client extra = {0};
 
-    (void)state;
     for (uint32_t i = 0; i < MAX_CONNECTIONS; i++) {
         open_up(&clients[i]);
     }
@@ -739,14 +781,13 @@ static void reconnect_until_starting(struct client *client)
     }
 }
 
-static void test_a_server_that_is_not_ready_says_so(void **state)
+TEST(test_a_server_that_is_not_ready_says_so)
 {
     char signal_file[TEST_PATH_SIZE];
     struct postgres starting;
     struct client client = {.on_failed = reconnect_until_starting};
     int fd;
 
-    (void)state;
     /* A standby that may not be read stays in this state. */
     postgres_create(&starting);
     test_path(signal_file, starting.data, "standby.signal");
@@ -771,12 +812,11 @@ static void test_a_server_that_is_not_ready_says_so(void **state)
 
 /* --- Queries that do not end --- */
 
-static void test_the_server_ends_a_query_past_its_statement_timeout(void **state)
+TEST(test_the_server_ends_a_query_past_its_statement_timeout)
 {
     struct client client = {0};
     const struct answer *answer;
 
-    (void)state;
     open_up(&client);
     (void)ask_and_wait(&client, "SET statement_timeout = 50");
     answer = ask_and_wait(&client, "SELECT pg_sleep(60)");
@@ -787,11 +827,10 @@ static void test_the_server_ends_a_query_past_its_statement_timeout(void **state
     close_now(&client);
 }
 
-static void test_a_query_past_our_deadline_ends_the_connection(void **state)
+TEST(test_a_query_past_our_deadline_ends_the_connection)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     ask_for(&client, "SELECT pg_sleep(60)", 50);
     ask(&client, "SELECT 'behind it'");
@@ -804,12 +843,11 @@ static void test_a_query_past_our_deadline_ends_the_connection(void **state)
     close_now(&client);
 }
 
-static void test_the_deadline_of_one_query_does_not_hit_the_next(void **state)
+TEST(test_the_deadline_of_one_query_does_not_hit_the_next)
 {
     uint32_t limit_ms = 100;
     bool was_in_time = false;
 
-    (void)state;
     /* The first query may miss its own deadline on a machine that is busy. */
     while (!was_in_time) {
         struct client client = {0};
@@ -831,12 +869,11 @@ static void test_the_deadline_of_one_query_does_not_hit_the_next(void **state)
     }
 }
 
-static void test_other_work_of_the_loop_goes_on_during_a_query(void **state)
+TEST(test_other_work_of_the_loop_goes_on_during_a_query)
 {
     struct client slow = {0};
     struct client quick = {0};
 
-    (void)state;
     open_up(&slow);
     open_up(&quick);
     ask(&slow, "SELECT pg_sleep(60)");
@@ -858,11 +895,10 @@ static void terminate(struct client *client, const char *function)
     postgres_sql(&server, command);
 }
 
-static void test_a_session_ended_in_the_middle_of_a_query_says_why(void **state)
+TEST(test_a_session_ended_in_the_middle_of_a_query_says_why)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     (void)ask_and_wait(&client, "SELECT pg_backend_pid()");
     ask(&client, "SELECT pg_sleep(60)");
@@ -877,11 +913,10 @@ static void test_a_session_ended_in_the_middle_of_a_query_says_why(void **state)
     close_now(&client);
 }
 
-static void test_a_cancelled_query_leaves_the_connection_up(void **state)
+TEST(test_a_cancelled_query_leaves_the_connection_up)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     (void)ask_and_wait(&client, "SELECT pg_backend_pid()");
     ask(&client, "SELECT pg_sleep(60)");
@@ -894,11 +929,10 @@ static void test_a_cancelled_query_leaves_the_connection_up(void **state)
     close_now(&client);
 }
 
-static void test_the_end_of_an_idle_session_is_noticed(void **state)
+TEST(test_the_end_of_an_idle_session_is_noticed)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     (void)ask_and_wait(&client, "SELECT pg_backend_pid()");
     terminate(&client, "pg_terminate_backend");
@@ -908,12 +942,11 @@ static void test_the_end_of_an_idle_session_is_noticed(void **state)
     close_now(&client);
 }
 
-static void test_a_server_killed_in_the_middle_of_a_query_is_noticed(void **state)
+TEST(test_a_server_killed_in_the_middle_of_a_query_is_noticed)
 {
     struct client client = {0};
     struct client bystander = {0};
 
-    (void)state;
     open_up(&client);
     open_up(&bystander);
     (void)ask_and_wait(&client, "SELECT pg_backend_pid()");
@@ -938,11 +971,10 @@ static void test_a_server_killed_in_the_middle_of_a_query_is_noticed(void **stat
     close_now(&client);
 }
 
-static void test_a_server_that_stops_ends_every_session_and_refuses_new_ones(void **state)
+TEST(test_a_server_that_stops_ends_every_session_and_refuses_new_ones)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     postgres_stop(&server);
     run_until(&client.failed, 1);
@@ -958,12 +990,11 @@ static void test_a_server_that_stops_ends_every_session_and_refuses_new_ones(voi
     close_now(&client);
 }
 
-static void test_a_failed_connection_takes_no_query(void **state)
+TEST(test_a_failed_connection_takes_no_query)
 {
     struct client client = {0};
     struct err err;
 
-    (void)state;
     open_tcp(&client, "/nonexistent");
     run_until(&client.failed, 1);
     assert_int_equal(
@@ -978,22 +1009,20 @@ static void close_client(struct client *client)
     sql_close(client->sql);
 }
 
-static void test_close_before_anything_has_happened(void **state)
+TEST(test_close_before_anything_has_happened)
 {
     struct client client = {0};
 
-    (void)state;
     open_tcp(&client, "127.0.0.1");
     ask(&client, "SELECT 1");
     close_now(&client);
     assert_int_equal(client.answer_count, 0);
 }
 
-static void test_close_during_a_lookup(void **state)
+TEST(test_close_during_a_lookup)
 {
     struct client client = {0};
 
-    (void)state;
     open_tcp(&client, "localhost");
     (void)uv_run(&loop, UV_RUN_NOWAIT);
     close_now(&client);
@@ -1001,7 +1030,7 @@ static void test_close_during_a_lookup(void **state)
     assert_int_equal(client.failed, 0);
 }
 
-static void test_close_during_a_connect(void **state)
+TEST(test_close_during_a_connect)
 {
     char port[8];
     const struct sql_setting settings[] = {
@@ -1012,7 +1041,6 @@ static void test_close_during_a_connect(void **state)
     const int listener = open_silent_listener(port);
     struct client client = {0};
 
-    (void)state;
     open_with(&client, settings, ARRAY_SIZE(settings), DEADLINE_MS);
     (void)uv_run(&loop, UV_RUN_NOWAIT);
     (void)uv_run(&loop, UV_RUN_NOWAIT);
@@ -1021,11 +1049,10 @@ static void test_close_during_a_connect(void **state)
     assert_int_equal(close(listener), 0);
 }
 
-static void test_close_during_a_query(void **state)
+TEST(test_close_during_a_query)
 {
     struct client client = {0};
 
-    (void)state;
     open_up(&client);
     ask(&client, "SELECT pg_sleep(60)");
     ask(&client, "SELECT 2");
@@ -1034,11 +1061,10 @@ static void test_close_during_a_query(void **state)
     assert_int_equal(client.answer_count, 0);
 }
 
-static void test_close_from_the_callback_of_a_query(void **state)
+TEST(test_close_from_the_callback_of_a_query)
 {
     struct client client = {.on_answer = close_client};
 
-    (void)state;
     open_up(&client);
     ask(&client, "SELECT 1");
     ask(&client, "SELECT 2");
@@ -1046,30 +1072,27 @@ static void test_close_from_the_callback_of_a_query(void **state)
     assert_int_equal(client.answer_count, 1);
 }
 
-static void test_close_from_the_callback_of_a_connect(void **state)
+TEST(test_close_from_the_callback_of_a_connect)
 {
     struct client client = {.on_connected = close_client};
 
-    (void)state;
     open_up(&client);
     run_until(&client.closed, 1);
 }
 
-static void test_close_from_the_callback_of_a_failure(void **state)
+TEST(test_close_from_the_callback_of_a_failure)
 {
     struct client client = {.on_failed = close_client};
 
-    (void)state;
     open_tcp(&client, "/nonexistent");
     run_until(&client.closed, 1);
     assert_int_equal(client.failed, 1);
 }
 
-static void test_close_from_the_callback_of_a_query_that_failed_with_the_connection(void **state)
+TEST(test_close_from_the_callback_of_a_query_that_failed_with_the_connection)
 {
     struct client client = {.on_answer = close_client};
 
-    (void)state;
     open_tcp(&client, "/nonexistent");
     ask(&client, "SELECT 1");
     ask(&client, "SELECT 2");
@@ -1085,11 +1108,10 @@ static void ask_once_more(struct client *client)
     }
 }
 
-static void test_a_query_may_be_asked_from_a_callback(void **state)
+TEST(test_a_query_may_be_asked_from_a_callback)
 {
     struct client client = {.on_answer = ask_once_more};
 
-    (void)state;
     open_up(&client);
     ask(&client, "SELECT 1");
     run_until(&client.answer_count, 2);
@@ -1097,84 +1119,10 @@ static void test_a_query_may_be_asked_from_a_callback(void **state)
     close_now(&client);
 }
 
-/* --- Secrets --- */
-
-static const struct answer *tell_secret(struct client *client, const char *text)
-{
-    const uint32_t want = client->answer_count + 1;
-    struct err err;
-
-    test_ok(sql_query_secret(client->sql, text, 0, note_answer, client, &err), &err);
-    run_until(&client->answer_count, want);
-    return &client->answers[want - 1];
-}
-
-static bool is_in_log(const char *word)
-{
-    char path[TEST_PATH_SIZE];
-    char *log = NULL;
-    struct err err;
-    bool is_found;
-
-    test_path(path, server.dir, "log");
-    test_ok(file_read_alloc(path, (size_t)1 << 26, &log, NULL, &err), &err);
-    is_found = strstr(log, word) != NULL;
-    free(log);
-    return is_found;
-}
-
-static void test_a_secret_is_in_no_view_and_no_log_even_if_its_statement_fails(void **state)
-{
-    static const char *const records[] = {
-        "SET log_statement = 'all'", "SET log_min_duration_statement = 0",
-        "SET log_min_duration_sample = 0", "SET log_transaction_sample_rate = 1",
-        "SET debug_print_parse = on"};
-    struct client client = {0};
-    const struct answer *answer;
-
-    (void)state;
-    open_up(&client);
-    ask_and_wait(&client, "CREATE EXTENSION pg_stat_statements SCHEMA public");
-    for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
-        ask_and_wait(&client, records[i]);
-    }
-    ask_and_wait(&client, "CREATE ROLE plain PASSWORD 'shown-word'");
-    /* The rollback takes back what hides the first statement. */
-    ask_and_wait(&client, "BEGIN");
-    answer = tell_secret(&client, "ALTER ROLE missing PASSWORD 'hidden-word'");
-    assert_string_equal(answer->sqlstate, "42704");
-    answer = tell_secret(
-        &client, "ALTER ROLE plain PASSWORD 'hidden-word';"
-                 " SELECT count(*) FROM pg_stat_activity WHERE query ~ 'hidden-word'");
-    assert_string_equal(answer->first_cell, "0");
-    answer = ask_and_wait(
-        &client, "SELECT string_agg(substring(query FROM '\\w+-word'), ' ')"
-                 " FROM public.pg_stat_statements");
-    close_now(&client);
-    assert_string_equal(answer->first_cell, "shown-word");
-    assert_true(is_in_log("shown-word"));
-    assert_false(is_in_log("hidden-word"));
-}
-
-static void test_a_secret_is_not_sent_if_the_session_cannot_hide_it(void **state)
-{
-    struct client client = {0};
-    const struct answer *answer;
-
-    (void)state;
-    open_up(&client);
-    ask_and_wait(&client, "SET ROLE pg_monitor");
-    assert_string_equal(tell_secret(&client, "SELECT 'unsent'")->sqlstate, SQL_NOT_PERMITTED);
-    answer = ask_and_wait(&client, "SELECT 'next'");
-    close_now(&client);
-    assert_string_equal(answer->first_cell, "next");
-}
-
 /* --- The group --- */
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     postgres_create(&server);
     /* MAX_CONNECTIONS. */
@@ -1182,72 +1130,14 @@ static int set_up(void **state)
     postgres_configure(&server, "superuser_reserved_connections = 0");
     postgres_configure(&server, "shared_preload_libraries = pg_stat_statements");
     postgres_start(&server, true);
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     postgres_destroy(&server);
     /* No handle is left behind: the loop would refuse to close. */
     assert_int_equal(uv_run(&loop, UV_RUN_NOWAIT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
-    return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_query_is_answered),
-        cmocka_unit_test(test_a_secret_is_in_no_view_and_no_log_even_if_its_statement_fails),
-        cmocka_unit_test(test_a_secret_is_not_sent_if_the_session_cannot_hide_it),
-        cmocka_unit_test(test_null_is_told_from_an_empty_text),
-        cmocka_unit_test(test_queries_queued_before_the_connection_is_up_run_in_order),
-        cmocka_unit_test(test_the_queue_refuses_the_newest_when_it_is_full),
-        cmocka_unit_test(test_an_error_of_a_statement_leaves_the_connection_up),
-        cmocka_unit_test(test_of_several_statements_the_last_one_counts),
-        cmocka_unit_test(test_the_first_error_ends_a_text_of_several_statements),
-        cmocka_unit_test(test_a_transaction_that_has_failed_does_not_fail_the_next_query),
-        cmocka_unit_test(test_a_warning_is_handed_on_and_a_notice_is_not),
-        cmocka_unit_test(test_a_large_query_and_a_large_answer_pass),
-        cmocka_unit_test(test_copy_is_refused_and_ends_the_connection),
-        cmocka_unit_test(test_a_stream_of_wal_is_no_other_failure),
-        cmocka_unit_test(test_values_of_settings_are_not_interpreted),
-        cmocka_unit_test(test_an_application_name_may_hold_any_character),
-        cmocka_unit_test(test_settings_that_cannot_be_kept_are_refused),
-        cmocka_unit_test(test_a_key_libpq_does_not_know_fails_like_a_connection),
-        cmocka_unit_test(test_literals_and_identifiers_are_quoted),
-        cmocka_unit_test(test_libpq_quotes_in_the_same_way),
-        cmocka_unit_test(test_the_server_reads_back_a_quoted_literal),
-        cmocka_unit_test(test_a_closed_port_is_refused),
-        cmocka_unit_test(test_a_missing_socket_is_refused),
-        cmocka_unit_test(test_a_wrong_password_is_a_matter_of_authentication),
-        cmocka_unit_test(test_a_missing_password_is_a_matter_of_authentication),
-        cmocka_unit_test(test_a_name_that_cannot_be_looked_up_fails),
-        cmocka_unit_test(test_a_name_is_looked_up),
-        cmocka_unit_test(test_a_server_that_says_nothing_is_given_up_at_the_deadline),
-        cmocka_unit_test(test_a_server_with_every_connection_taken_says_so),
-        cmocka_unit_test(test_a_server_that_is_not_ready_says_so),
-        cmocka_unit_test(test_the_server_ends_a_query_past_its_statement_timeout),
-        cmocka_unit_test(test_a_query_past_our_deadline_ends_the_connection),
-        cmocka_unit_test(test_the_deadline_of_one_query_does_not_hit_the_next),
-        cmocka_unit_test(test_other_work_of_the_loop_goes_on_during_a_query),
-        cmocka_unit_test(test_a_session_ended_in_the_middle_of_a_query_says_why),
-        cmocka_unit_test(test_a_cancelled_query_leaves_the_connection_up),
-        cmocka_unit_test(test_the_end_of_an_idle_session_is_noticed),
-        cmocka_unit_test(test_a_server_killed_in_the_middle_of_a_query_is_noticed),
-        cmocka_unit_test(test_a_server_that_stops_ends_every_session_and_refuses_new_ones),
-        cmocka_unit_test(test_a_failed_connection_takes_no_query),
-        cmocka_unit_test(test_close_before_anything_has_happened),
-        cmocka_unit_test(test_close_during_a_lookup),
-        cmocka_unit_test(test_close_during_a_connect),
-        cmocka_unit_test(test_close_during_a_query),
-        cmocka_unit_test(test_close_from_the_callback_of_a_query),
-        cmocka_unit_test(test_close_from_the_callback_of_a_connect),
-        cmocka_unit_test(test_close_from_the_callback_of_a_failure),
-        cmocka_unit_test(test_close_from_the_callback_of_a_query_that_failed_with_the_connection),
-        cmocka_unit_test(test_a_query_may_be_asked_from_a_callback),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
-}
+AROUND_ALL_TESTS(set_up, tear_down);

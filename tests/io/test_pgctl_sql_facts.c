@@ -181,13 +181,12 @@ static bool has_streaming_replica(const struct pg_facts *facts)
     return facts->replica_count == 1 && text_equal(facts->replicas[0].state, "streaming");
 }
 
-static void test_a_primary_tells_where_its_wal_ends_and_who_streams(void **state)
+TEST(test_a_primary_tells_where_its_wal_ends_and_who_streams)
 {
     const uint64_t now_ms = clock_wall_ms();
     struct watcher watcher;
     const struct pg_facts *facts = &watcher.facts;
 
-    (void)state;
     watch(&watcher, &primary);
     look_until(&watcher, has_streaming_replica);
     assert_true(facts->sql_ok);
@@ -217,13 +216,12 @@ static bool has_replayed(const struct pg_facts *facts)
            text_equal(facts->receiver_state, "streaming");
 }
 
-static void test_a_standby_tells_what_it_received_and_replayed(void **state)
+TEST(test_a_standby_tells_what_it_received_and_replayed)
 {
     const uint64_t now_ms = clock_wall_ms();
     struct watcher watcher;
     const struct pg_facts *facts = &watcher.facts;
 
-    (void)state;
     postgres_sql(&primary, "CREATE TABLE IF NOT EXISTS t (a int)");
     watch(&watcher, &standby);
     look_until(&watcher, has_replayed);
@@ -244,11 +242,10 @@ static bool is_paused_behind(const struct pg_facts *facts)
     return facts->replay_paused && facts->received_lsn > facts->replayed_lsn;
 }
 
-static void test_a_paused_standby_is_as_far_as_it_has_received(void **state)
+TEST(test_a_paused_standby_is_as_far_as_it_has_received)
 {
     struct watcher watcher;
 
-    (void)state;
     postgres_sql(&standby, "SELECT pg_wal_replay_pause()");
     postgres_sql(&primary, "CREATE TABLE paused (a int); DROP TABLE paused");
     watch(&watcher, &standby);
@@ -326,14 +323,13 @@ static void assert_log_has_no_queries(const struct postgres *server)
     free(log);
 }
 
-static void test_no_trap_in_a_tenants_database_catches_our_queries(void **state)
+TEST(test_no_trap_in_a_tenants_database_catches_our_queries)
 {
     static const struct postgres *const servers[] = {&primary, &standby};
     struct watcher watcher;
     char *traps = NULL;
     struct err err;
 
-    (void)state;
     test_ok(file_read_alloc("tests/lib/traps.sql", 65536, &traps, NULL, &err), &err);
     postgres_sql(&primary, "CREATE DATABASE tenants");
     watch_as(&watcher, &primary, "postgres", "tenants");
@@ -359,7 +355,7 @@ static void test_no_trap_in_a_tenants_database_catches_our_queries(void **state)
 }
 
 /* What a primary locks for itself alone its standbys lock, too, when they replay it. */
-static void test_a_locked_view_holds_up_the_status_of_neither_primary_nor_standby(void **state)
+TEST(test_a_locked_view_holds_up_the_status_of_neither_primary_nor_standby)
 {
     static const char locked[] = "SELECT pg_catalog.count(*) FROM pg_catalog.pg_lock_status()"
                                  " WHERE relation OPERATOR(pg_catalog.=)"
@@ -368,7 +364,6 @@ static void test_a_locked_view_holds_up_the_status_of_neither_primary_nor_standb
     struct watcher tenant;
     struct watcher watcher;
 
-    (void)state;
     postgres_sql(&primary, "CREATE ROLE nobody LOGIN");
     watch_as(&tenant, &primary, "nobody", "postgres");
     (void)ask(&tenant, "BEGIN; LOCK TABLE pg_catalog.pg_settings");
@@ -400,7 +395,7 @@ static const char long_value[] =
     "'ALTER ROLE postgres SET application_name = %L', repeat('a', 300000)); END$$";
 
 /* The daemon's own sessions always have a lower one. */
-static void test_a_synchronous_commit_that_waits_for_no_standby_is_seen(void **state)
+TEST(test_a_synchronous_commit_that_waits_for_no_standby_is_seen)
 {
     static const struct {
         const char *set;
@@ -419,7 +414,6 @@ static void test_a_synchronous_commit_that_waits_for_no_standby_is_seen(void **s
     };
     struct watcher watcher;
 
-    (void)state;
     watch(&watcher, &primary);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         look_until(&watcher, commits_with_others);
@@ -433,11 +427,10 @@ static void test_a_synchronous_commit_that_waits_for_no_standby_is_seen(void **s
     end_watch(&watcher);
 }
 
-static void test_a_standby_without_upstream_keeps_position_and_timeline(void **state)
+TEST(test_a_standby_without_upstream_keeps_position_and_timeline)
 {
     struct watcher watcher;
 
-    (void)state;
     watch(&watcher, &standby);
     look_until(&watcher, has_replayed);
     postgres_sql(&standby, "ALTER SYSTEM SET primary_conninfo = ''");
@@ -455,11 +448,10 @@ static bool is_writable(const struct pg_facts *facts)
     return !facts->in_recovery;
 }
 
-static void test_a_promotion_shows_on_an_open_connection_with_the_new_timeline(void **state)
+TEST(test_a_promotion_shows_on_an_open_connection_with_the_new_timeline)
 {
     struct watcher watcher;
 
-    (void)state;
     postgres_clone(&follower, &standby);
     postgres_start(&follower, true);
     watch(&watcher, &standby);
@@ -474,11 +466,10 @@ static void test_a_promotion_shows_on_an_open_connection_with_the_new_timeline(v
 
 /* A primary may be lost a moment after its promotion. Who has its WAL must be known all the same.
  */
-static void test_a_standby_that_lost_its_upstream_tells_the_timeline_of_its_wal(void **state)
+TEST(test_a_standby_that_lost_its_upstream_tells_the_timeline_of_its_wal)
 {
     struct watcher watcher;
 
-    (void)state;
     watch(&watcher, &follower);
     postgres_sql(&standby, "CREATE TABLE on_the_new_timeline (a int)");
     ask_until(
@@ -508,12 +499,11 @@ static bool needs_no_restart(const struct pg_facts *facts)
     return !facts->pending_restart;
 }
 
-static void test_a_change_that_needs_a_restart_is_told_with_old_and_new_value(void **state)
+TEST(test_a_change_that_needs_a_restart_is_told_with_old_and_new_value)
 {
     struct watcher watcher;
     char own[TEST_PATH_SIZE + 32];
 
-    (void)state;
     watch(&watcher, &primary);
     look(&watcher);
     assert_false(watcher.facts.pending_restart);
@@ -561,11 +551,10 @@ static bool has_no_override(const struct pg_facts *facts)
 }
 
 /* The command line has it, and will have it after a restart too. */
-static void test_what_alter_system_sets_in_vain_needs_no_restart(void **state)
+TEST(test_what_alter_system_sets_in_vain_needs_no_restart)
 {
     struct watcher watcher;
 
-    (void)state;
     wanted = ", ('max_connections', '100')";
     watch(&watcher, &primary);
     look(&watcher); /* From now on it asks for the settings only after the session has reloaded. */
@@ -605,12 +594,11 @@ static bool cannot_rewind(const struct pg_facts *facts)
     return facts->cannot_rewind;
 }
 
-static void test_settings_that_harm_only_a_later_standby_are_told(void **state)
+TEST(test_settings_that_harm_only_a_later_standby_are_told)
 {
     char command[TEST_PATH_SIZE + 80];
     struct watcher watcher;
 
-    (void)state;
     watch(&watcher, &primary);
     look_until(&watcher, cannot_rewind); /* It has neither checksums nor wal_log_hints. */
     assert_false(has_vain_restore(&watcher.facts));
@@ -675,14 +663,13 @@ static struct sql_result result_of(const char *const cells[], uint32_t rows)
     return (struct sql_result){.row_count = rows, .column_count = COLUMNS, .cells = cells};
 }
 
-static void test_what_is_replayed_counts_when_less_is_received(void **state)
+TEST(test_what_is_replayed_counts_when_less_is_received)
 {
     const struct sql_result result = result_of(standby_row, 1);
     struct facts_pq memory = {0};
     struct pg_facts facts = {.replica_count = 3, .writable = true, .conninfo_set = true};
     struct err err;
 
-    (void)state;
     test_ok(facts_pq_read(&memory, &result, &facts, &err), &err);
     assert_int_equal(facts.position.lsn, 0x3000000);
     assert_int_equal(facts.position.timeline, 7);
@@ -699,11 +686,10 @@ static void test_what_is_replayed_counts_when_less_is_received(void **state)
     assert_true(facts.conninfo_set);
 }
 
-static void test_replay_that_waits_for_a_cursor_is_seen_in_each_version(void **state)
+TEST(test_replay_that_waits_for_a_cursor_is_seen_in_each_version)
 {
     static const char *const waits[] = {"BufferPin", "BufferCleanup", "DataFileRead"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(waits); i++) {
         const char *cells[COLUMNS];
         const struct sql_result result = result_of(cells, 1);
@@ -718,7 +704,7 @@ static void test_replay_that_waits_for_a_cursor_is_seen_in_each_version(void **s
     }
 }
 
-static void test_wal_that_is_not_on_disk_is_seen(void **state)
+TEST(test_wal_that_is_not_on_disk_is_seen)
 {
     static const struct {
         const char *flushed;
@@ -731,7 +717,6 @@ static void test_wal_that_is_not_on_disk_is_seen(void **state)
         {"0/2000100", "0/2000060", false}, /* It was flushed between the two questions. */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const char *cells[COLUMNS];
         const struct sql_result result = result_of(cells, 1);
@@ -748,7 +733,7 @@ static void test_wal_that_is_not_on_disk_is_seen(void **state)
     }
 }
 
-static void test_wal_that_ends_with_a_page_may_end_in_a_part_of_a_record(void **state)
+TEST(test_wal_that_ends_with_a_page_may_end_in_a_part_of_a_record)
 {
     const char *cells[COLUMNS] = {NULL};
     const struct sql_result result = result_of(cells, 1);
@@ -756,7 +741,6 @@ static void test_wal_that_ends_with_a_page_may_end_in_a_part_of_a_record(void **
     struct pg_facts facts = {0};
     struct err err;
 
-    (void)state;
     memcpy(cells, standby_row, sizeof cells);
     cells[2] = "0/4002000"; /* Received. */
     test_ok(facts_pq_read(&memory, &result, &facts, &err), &err);
@@ -766,7 +750,7 @@ static void test_wal_that_ends_with_a_page_may_end_in_a_part_of_a_record(void **
     assert_int_equal(facts.whole_lsn, 0x4002130);
 }
 
-static void test_a_cell_that_makes_no_sense_changes_nothing(void **state)
+TEST(test_a_cell_that_makes_no_sense_changes_nothing)
 {
     static const struct {
         uint32_t column;
@@ -802,7 +786,6 @@ static void test_a_cell_that_makes_no_sense_changes_nothing(void **state)
         {19, NULL                      },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const char *cells[COLUMNS];
         const struct sql_result result = result_of(cells, 1);
@@ -820,7 +803,7 @@ static void test_a_cell_that_makes_no_sense_changes_nothing(void **state)
     }
 }
 
-static void test_rows_of_another_query_are_refused(void **state)
+TEST(test_rows_of_another_query_are_refused)
 {
     const struct {
         uint32_t rows;
@@ -831,7 +814,6 @@ static void test_rows_of_another_query_are_refused(void **state)
         {1, COLUMNS + 1},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct sql_result result = {
             .row_count = cases[i].rows, .column_count = cases[i].columns};
@@ -843,7 +825,7 @@ static void test_rows_of_another_query_are_refused(void **state)
     }
 }
 
-static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
+TEST(test_as_many_replicas_as_there_is_room_for_are_read)
 {
     static char names[PG_REPLICAS_MAX][8];
     const char *cells[PG_REPLICAS_MAX * COLUMNS] = {NULL};
@@ -852,7 +834,6 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
     struct pg_facts facts = {0};
     struct err err;
 
-    (void)state;
     for (uint32_t i = 0; i < PG_REPLICAS_MAX; i++) {
         const char **row = &cells[i * COLUMNS];
 
@@ -875,7 +856,7 @@ static void test_as_many_replicas_as_there_is_room_for_are_read(void **state)
     assert_int_equal(facts_pq_read(&memory, &result, &facts, &err), STATUS_INVALID);
 }
 
-static void test_a_restart_is_pending_even_if_its_reason_is_too_long(void **state)
+TEST(test_a_restart_is_pending_even_if_its_reason_is_too_long)
 {
     char reason[sizeof((struct pg_facts *)NULL)->pending_restart_reason + 1];
     const char *cells[9] = {"1700000000.5", reason, NULL, NULL, "on", "f", "t", NULL, "f"};
@@ -884,7 +865,6 @@ static void test_a_restart_is_pending_even_if_its_reason_is_too_long(void **stat
     struct pg_facts facts = {0};
     struct err err;
 
-    (void)state;
     memset(reason, 'x', sizeof reason - 1);
     reason[sizeof reason - 1] = '\0';
     test_ok(facts_pq_read_settings(&memory, &result, &facts, &err), &err);
@@ -901,7 +881,7 @@ static void test_a_restart_is_pending_even_if_its_reason_is_too_long(void **stat
 }
 
 /* Then the next primary waits for the lease. */
-static void test_an_option_for_synchronous_commits_counts_as_commits_that_do_not_wait(void **state)
+TEST(test_an_option_for_synchronous_commits_counts_as_commits_that_do_not_wait)
 {
     const char *cells[9] = {"1700000000.5", NULL, NULL, NULL, "on", "f", "t", NULL, "f"};
     const struct sql_result result = {.row_count = 1, .column_count = 9, .cells = cells};
@@ -909,7 +889,6 @@ static void test_an_option_for_synchronous_commits_counts_as_commits_that_do_not
     struct pg_facts facts = {0};
     struct err err;
 
-    (void)state;
     test_ok(facts_pq_read_settings(&memory, &result, &facts, &err), &err);
     assert_false(facts.commits_alone);
     cells[8] = "t";
@@ -919,52 +898,21 @@ static void test_an_option_for_synchronous_commits_counts_as_commits_that_do_not
 
 /* --- The group --- */
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     postgres_create(&primary);
     postgres_start(&primary, true);
     postgres_clone(&standby, &primary);
     postgres_start(&standby, true);
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     postgres_destroy(&follower);
     postgres_destroy(&standby);
     postgres_destroy(&primary);
     assert_int_equal(uv_loop_close(&loop), 0);
-    return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_primary_tells_where_its_wal_ends_and_who_streams),
-        cmocka_unit_test(test_a_standby_tells_what_it_received_and_replayed),
-        cmocka_unit_test(test_a_paused_standby_is_as_far_as_it_has_received),
-        cmocka_unit_test(test_no_trap_in_a_tenants_database_catches_our_queries),
-        cmocka_unit_test(test_a_locked_view_holds_up_the_status_of_neither_primary_nor_standby),
-        cmocka_unit_test(test_a_synchronous_commit_that_waits_for_no_standby_is_seen),
-        cmocka_unit_test(test_a_standby_without_upstream_keeps_position_and_timeline),
-        cmocka_unit_test(test_a_promotion_shows_on_an_open_connection_with_the_new_timeline),
-        cmocka_unit_test(test_a_standby_that_lost_its_upstream_tells_the_timeline_of_its_wal),
-        cmocka_unit_test(test_a_change_that_needs_a_restart_is_told_with_old_and_new_value),
-        cmocka_unit_test(test_what_alter_system_sets_in_vain_needs_no_restart),
-        cmocka_unit_test(test_settings_that_harm_only_a_later_standby_are_told),
-        cmocka_unit_test(test_what_is_replayed_counts_when_less_is_received),
-        cmocka_unit_test(test_replay_that_waits_for_a_cursor_is_seen_in_each_version),
-        cmocka_unit_test(test_wal_that_is_not_on_disk_is_seen),
-        cmocka_unit_test(test_wal_that_ends_with_a_page_may_end_in_a_part_of_a_record),
-        cmocka_unit_test(test_a_cell_that_makes_no_sense_changes_nothing),
-        cmocka_unit_test(test_rows_of_another_query_are_refused),
-        cmocka_unit_test(test_as_many_replicas_as_there_is_room_for_are_read),
-        cmocka_unit_test(test_a_restart_is_pending_even_if_its_reason_is_too_long),
-        cmocka_unit_test(test_an_option_for_synchronous_commits_counts_as_commits_that_do_not_wait),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
-}
+AROUND_ALL_TESTS(set_up, tear_down);

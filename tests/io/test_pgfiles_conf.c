@@ -210,11 +210,10 @@ static void write_included(const char *name)
 }
 
 /* The view reads the files anew for each query, so the server never has to load them. */
-static int set_up(void **state)
+static void set_up(void)
 {
     char path[TEST_PATH_SIZE];
 
-    (void)state;
     postgres_create(&postgres);
     postgres_configure(&postgres, "log_min_messages = fatal");
     postgres_start(&postgres, true);
@@ -227,16 +226,15 @@ static int set_up(void **state)
     write_included("more.conf");
     write_included("it's");
     write_included("more.d/a.conf");
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     PQfinish(connection);
     postgres_destroy(&postgres);
-    return 0;
 }
+
+AROUND_ALL_TESTS(set_up, tear_down);
 
 static uint64_t number_of(const char *variable, uint64_t otherwise)
 {
@@ -298,12 +296,11 @@ static void compare(uint64_t seed)
     fail_msg("the readings differ with PGFILES_SEED=%llu", (unsigned long long)seed);
 }
 
-static void test_we_read_each_file_as_postgresql_does(void **state)
+TEST(test_we_read_each_file_as_postgresql_does)
 {
     const uint64_t first = number_of("PGFILES_SEED", 1);
     const uint64_t count = number_of("PGFILES_COUNT", 300);
 
-    (void)state;
     assert_int_equal(PQserverVersion(connection) / 10000, TEST_POSTGRES_MAJOR);
     assert_true(count > 0);
     for (uint64_t i = 0; i < count; i++) {
@@ -311,14 +308,13 @@ static void test_we_read_each_file_as_postgresql_does(void **state)
     }
 }
 
-static void test_postgresql_reads_each_byte_as_we_wrote_it(void **state)
+TEST(test_postgresql_reads_each_byte_as_we_wrote_it)
 {
     char value[UINT8_MAX + 1] = "";
     char file[LINE_SIZE];
     char expected[LINE_SIZE];
     struct text text;
 
-    (void)state;
     for (size_t i = 0; i < UINT8_MAX; i++) {
         value[i] = (char)(i + 1);
     }
@@ -328,14 +324,4 @@ static void test_postgresql_reads_each_byte_as_we_wrote_it(void **state)
     text_init(&text, expected, sizeof expected);
     text_addf(&text, "1 a.b=%s\n1 from.file=it's\n", value);
     assert_true(postgresql_reads(file, expected));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_we_read_each_file_as_postgresql_does),
-        cmocka_unit_test(test_postgresql_reads_each_byte_as_we_wrote_it),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
 }

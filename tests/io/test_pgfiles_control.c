@@ -542,13 +542,13 @@ static void destroy(struct postgres *postgres)
     *postgres = (struct postgres){.pid = 0};
 }
 
-static int destroy_both(void **state)
+static void destroy_both(void)
 {
-    (void)state;
     destroy(&standby);
     destroy(&primary);
-    return 0;
 }
+
+AROUND_EACH_TEST(NULL, destroy_both);
 
 static uint64_t number_of(const char *variable, uint64_t otherwise)
 {
@@ -557,7 +557,7 @@ static uint64_t number_of(const char *variable, uint64_t otherwise)
     return text == NULL ? otherwise : strtoull(text, NULL, 10);
 }
 
-static void test_we_read_each_cluster_as_postgresql_does(void **state)
+TEST(test_we_read_each_cluster_as_postgresql_does)
 {
     const uint64_t first = number_of("PGFILES_SEED", 1);
     const uint64_t count = number_of("PGFILES_CLUSTERS", 2);
@@ -566,15 +566,6 @@ static void test_we_read_each_cluster_as_postgresql_does(void **state)
     assert_int_equal(setenv("LC_ALL", "C", 1), 0);
     for (uint64_t i = 0; i < count; i++) {
         judge_cluster(first + i);
-        (void)destroy_both(state);
+        destroy_both();
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(test_we_read_each_cluster_as_postgresql_does, destroy_both),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

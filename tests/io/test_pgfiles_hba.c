@@ -331,11 +331,10 @@ static bool takes(const char *file)
 }
 
 /* The view reads the file anew for each query, so the server never has to load it. */
-static int set_up(void **state)
+static void set_up(void)
 {
     char path[TEST_PATH_SIZE];
 
-    (void)state;
     postgres_create(&postgres);
     postgres_configure(&postgres, "log_min_messages = fatal");
     postgres_start(&postgres, true);
@@ -349,16 +348,15 @@ static int set_up(void **state)
     write_file("more.conf", INCLUDED_FILE);
     write_file("more.d/a.conf", INCLUDED_FILE);
     has_ldap = takes("local all all ldap ldapserver=a ldapprefix=b");
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     PQfinish(connection);
     postgres_destroy(&postgres);
-    return 0;
 }
+
+AROUND_ALL_TESTS(set_up, tear_down);
 
 static uint64_t number_of(const char *variable, uint64_t otherwise)
 {
@@ -389,24 +387,14 @@ static void compare(uint64_t seed)
     PQclear(result);
 }
 
-static void test_we_read_each_file_as_postgresql_does(void **state)
+TEST(test_we_read_each_file_as_postgresql_does)
 {
     const uint64_t first = number_of("PGFILES_SEED", 1);
     const uint64_t count = number_of("PGFILES_COUNT", 500);
 
-    (void)state;
     assert_int_equal(PQserverVersion(connection) / 10000, TEST_POSTGRES_MAJOR);
     assert_true(count > 0);
     for (uint64_t i = 0; i < count; i++) {
         compare(first + i);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_we_read_each_file_as_postgresql_does),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -33,15 +33,14 @@ static void end_with(void *argument)
     _exit(*code);
 }
 
-static void test_work_that_returns_is_well(void **state)
+TEST(test_work_that_returns_is_well)
 {
     struct err err;
 
-    (void)state;
     test_ok(disk_try_apart(do_nothing, NULL, &err), &err);
 }
 
-static void test_an_end_is_told_with_its_likely_cause(void **state)
+TEST(test_an_end_is_told_with_its_likely_cause)
 {
     static const struct {
         int number;
@@ -57,7 +56,6 @@ static void test_an_end_is_told_with_its_likely_cause(void **state)
         {SIGTERM, STATUS_IO,      "signal 15 (Terminated)"             },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         int number = cases[i].number;
         struct err err;
@@ -69,12 +67,11 @@ static void test_an_end_is_told_with_its_likely_cause(void **state)
     }
 }
 
-static void test_work_that_exits_met_something_damaged(void **state)
+TEST(test_work_that_exits_met_something_damaged)
 {
     struct err err;
     int code = 3;
 
-    (void)state;
     assert_int_equal(disk_try_apart(end_with, &code, &err), STATUS_CORRUPT);
     assert_non_null(strstr(err.text, "status 3"));
 }
@@ -101,20 +98,18 @@ static void look_for_bounds(void *argument)
     }
 }
 
-static void test_the_child_has_an_end_whatever_it_meets(void **state)
+TEST(test_the_child_has_an_end_whatever_it_meets)
 {
     struct err err;
 
-    (void)state;
     test_ok(disk_try_apart(look_for_bounds, NULL, &err), &err);
 }
 
 /* A process has nothing at its address 0, so reading its memory from there fails. */
-static void test_a_file_that_cannot_be_read_to_its_end_is_told(void **state)
+TEST(test_a_file_that_cannot_be_read_to_its_end_is_told)
 {
     struct err err;
 
-    (void)state;
     test_ok(disk_read_through("/proc/self", "status", &err), &err);
     assert_int_equal(disk_read_through("/proc/self", "mem", &err), STATUS_IO);
     assert_non_null(strstr(err.text, "could not read a file: Input/output error"));
@@ -122,7 +117,7 @@ static void test_a_file_that_cannot_be_read_to_its_end_is_told(void **state)
 }
 
 /* The volume is mounted only for this process. */
-static void test_a_reserve_that_does_not_fit_leaves_room_for_others(void **state)
+TEST(test_a_reserve_that_does_not_fit_leaves_room_for_others)
 {
     char command[2 * TEST_PATH_SIZE];
     char path[TEST_PATH_SIZE];
@@ -131,7 +126,6 @@ static void test_a_reserve_that_does_not_fit_leaves_room_for_others(void **state
     struct err err;
     int fd;
 
-    (void)state;
     if (geteuid() != 0) {
         skip();
     }
@@ -152,18 +146,4 @@ static void test_a_reserve_that_does_not_fit_leaves_room_for_others(void **state
     assert_int_equal(close(fd), 0);
     assert_int_equal(umount(dir), 0);
     test_dir_remove(dir);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_work_that_returns_is_well),
-        cmocka_unit_test(test_an_end_is_told_with_its_likely_cause),
-        cmocka_unit_test(test_work_that_exits_met_something_damaged),
-        cmocka_unit_test(test_the_child_has_an_end_whatever_it_meets),
-        cmocka_unit_test(test_a_file_that_cannot_be_read_to_its_end_is_told),
-        cmocka_unit_test(test_a_reserve_that_does_not_fit_leaves_room_for_others),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

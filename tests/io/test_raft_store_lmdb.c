@@ -149,7 +149,7 @@ struct world {
     struct store_lmdb *store;
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static struct world world;
 
@@ -157,21 +157,21 @@ static int set_up(void **state)
     test_dir_make(world.dir);
     world.settings.dir = world.dir;
     calls_to_failure = 0;
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     calls_to_failure = 0;
     raised_signal = 0;
     is_unreadable = false;
     store_lmdb_close(world->store);
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void open_store(struct world *world)
 {
@@ -327,9 +327,9 @@ static void reopen(struct world *world)
 
 /* --------------------------------------------------------------------------- tests */
 
-static void test_a_new_store_is_empty_but_for_its_incarnation(void **state)
+TEST(test_a_new_store_is_empty_but_for_its_incarnation)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_image *image;
     uint64_t first;
 
@@ -347,9 +347,9 @@ static void test_a_new_store_is_empty_but_for_its_incarnation(void **state)
     assert_true(incarnation(world) == first);
 }
 
-static void test_the_file_is_reserved_and_not_inherited(void **state)
+TEST(test_the_file_is_reserved_and_not_inherited)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     struct stat info;
     int left_open = 0;
@@ -371,9 +371,9 @@ static void test_the_file_is_reserved_and_not_inherited(void **state)
     assert_int_equal(left_open, 0);
 }
 
-static void test_what_was_written_is_there_after_reopening(void **state)
+TEST(test_what_was_written_is_there_after_reopening)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_image *image;
 
     open_store(world);
@@ -388,9 +388,9 @@ static void test_what_was_written_is_there_after_reopening(void **state)
     store_image_destroy(image);
 }
 
-static void test_a_tail_is_replaced_in_one_write(void **state)
+TEST(test_a_tail_is_replaced_in_one_write)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_image *image;
 
     open_store(world);
@@ -406,7 +406,7 @@ static void test_a_tail_is_replaced_in_one_write(void **state)
     assert_log(world, 4, 1, 3);
 }
 
-static void test_a_snapshot_drops_what_is_before_it(void **state)
+TEST(test_a_snapshot_drops_what_is_before_it)
 {
     static const struct {
         uint64_t keep_from; /* Of a log of 30, with a snapshot at 20. */
@@ -417,7 +417,7 @@ static void test_a_snapshot_drops_what_is_before_it(void **state)
         {15, 15, 30}, /* Some in front of the snapshot. */
         {21, 21, 30}, /* Nothing in front. */
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         open_store(world);
@@ -428,17 +428,17 @@ static void test_a_snapshot_drops_what_is_before_it(void **state)
         assert_snapshot(world, 20);
         append_ok(world, 2, 31, 33); /* And it goes on. */
         assert_log(world, 2, cases[i].first, 33);
-        tear_down(state);
-        assert_int_equal(set_up(state), 0);
+        tear_down();
+        set_up();
     }
 }
 
 /* As in a daemon: a write for each entry, and a snapshot that leaves 64 of 256 entries. The sizes
  * vary, because a large value needs free pages in a row. */
-static void test_the_store_levels_off(void **state)
+TEST(test_the_store_levels_off)
 {
     static const uint8_t bytes[40000];
-    struct world *world = *state;
+    struct world *world = test_state;
     size_t pages[4] = {0};
     MDB_envinfo info;
     struct err err;
@@ -467,9 +467,9 @@ static void test_the_store_levels_off(void **state)
     assert_in_range(pages[3], pages[1], pages[1] + (pages[1] / 20));
 }
 
-static void test_a_snapshot_may_be_ahead_of_the_whole_log(void **state)
+TEST(test_a_snapshot_may_be_ahead_of_the_whole_log)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     open_store(world);
     append_ok(world, 2, 1, 10);
@@ -482,9 +482,9 @@ static void test_a_snapshot_may_be_ahead_of_the_whole_log(void **state)
     assert_log(world, 3, 51, 55);
 }
 
-static void test_many_writes_are_one_transaction(void **state)
+TEST(test_many_writes_are_one_transaction)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct raft_entry entries[3] = {make_entry(1, 1), make_entry(1, 2), make_entry(1, 3)};
     struct store_write writes[3] = {0};
     struct err err;
@@ -507,9 +507,9 @@ static void test_many_writes_are_one_transaction(void **state)
     assert_log(world, 1, 1, 3);
 }
 
-static void test_a_second_owner_is_refused(void **state)
+TEST(test_a_second_owner_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_lmdb *second;
     struct err err;
 
@@ -519,9 +519,9 @@ static void test_a_second_owner_is_refused(void **state)
     assert_int_equal(store_lmdb_reset(world->dir, &err), STATUS_REFUSED);
 }
 
-static void test_a_full_map_is_full_and_leaves_what_was_there(void **state)
+TEST(test_a_full_map_is_full_and_leaves_what_was_there)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     enum status status = STATUS_OK;
     uint64_t last = 0;
     struct err err;
@@ -544,7 +544,7 @@ static void test_a_full_map_is_full_and_leaves_what_was_there(void **state)
 }
 
 /* Fails the n-th call of LMDB, for n until none fails: nothing may be half done. */
-static void test_each_failing_call_leaves_the_old_state_or_the_new(void **state)
+TEST(test_each_failing_call_leaves_the_old_state_or_the_new)
 {
     static const struct {
         int rc;
@@ -558,7 +558,7 @@ static void test_each_failing_call_leaves_the_old_state_or_the_new(void **state)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(codes); i++) {
-        struct world *world = *state;
+        struct world *world = test_state;
         int failed_calls = 0;
         enum status status;
         struct err err;
@@ -580,14 +580,14 @@ static void test_each_failing_call_leaves_the_old_state_or_the_new(void **state)
         assert_true(failed_calls >= 18); /* begin, put, get, 14 deletions, put, commit */
         reopen(world);
         assert_log(world, 2, 15, 30);
-        tear_down(state);
-        assert_int_equal(set_up(state), 0);
+        tear_down();
+        set_up();
     }
 }
 
-static void test_each_failing_call_of_a_creation_can_be_tried_again(void **state)
+TEST(test_each_failing_call_of_a_creation_can_be_tried_again)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct err err;
     int call = 0;
 
@@ -603,9 +603,9 @@ static void test_each_failing_call_of_a_creation_can_be_tried_again(void **state
     append_ok(world, 1, 1, 1);
 }
 
-static void test_a_failed_load_says_so(void **state)
+TEST(test_a_failed_load_says_so)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_image *image;
     struct err err;
 
@@ -653,9 +653,9 @@ static off_t find_entry(const char *path, uint8_t value)
     return found;
 }
 
-static void test_rot_in_an_entry_is_found_and_named(void **state)
+TEST(test_rot_in_an_entry_is_found_and_named)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_image *image;
     char path[TEST_PATH_SIZE];
     struct err err;
@@ -682,9 +682,9 @@ static void test_rot_in_an_entry_is_found_and_named(void **state)
 }
 
 /* Whatever byte is hit: the store is refused, or it has exactly what was written. */
-static void test_rot_anywhere_is_found_or_harmless(void **state)
+TEST(test_rot_anywhere_is_found_or_harmless)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     int refused = 0;
     struct prng prng;
@@ -733,10 +733,10 @@ static void put_file(const char *path, const uint8_t *bytes, size_t size, off_t 
 }
 
 /* Only a write needs the list of free pages, and only a write would make a missing table. */
-static void test_a_store_with_a_page_of_garbage_is_damaged_or_takes_writes(void **state)
+TEST(test_a_store_with_a_page_of_garbage_is_damaged_or_takes_writes)
 {
     static uint8_t whole[16][4096];
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     int damaged = 0;
     struct prng prng;
@@ -778,9 +778,9 @@ static void test_a_store_with_a_page_of_garbage_is_damaged_or_takes_writes(void 
 }
 
 /* Each append loads the store. A snapshot frees hundreds of pages at once. */
-static void test_no_ordinary_list_of_free_pages_counts_as_damage(void **state)
+TEST(test_no_ordinary_list_of_free_pages_counts_as_damage)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     uint64_t first = 1;
     uint64_t last = 0;
     struct prng prng;
@@ -800,9 +800,9 @@ static void test_no_ordinary_list_of_free_pages_counts_as_damage(void **state)
     assert_log(world, 2, first, last);
 }
 
-static void test_a_file_that_was_cut_off_is_refused(void **state)
+TEST(test_a_file_that_was_cut_off_is_refused)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     struct err err;
 
@@ -817,9 +817,9 @@ static void test_a_file_that_was_cut_off_is_refused(void **state)
     assert_int_not_equal(store_lmdb_open(&world->settings, &world->store, &err), STATUS_OK);
 }
 
-static void test_a_store_of_another_version_is_left_alone(void **state)
+TEST(test_a_store_of_another_version_is_left_alone)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct err err;
 
     open_store(world);
@@ -834,7 +834,7 @@ static void test_a_store_of_another_version_is_left_alone(void **state)
 }
 
 /* A slow disk or a killed reader says nothing about a store; what reading it does says all. */
-static void test_only_an_end_by_reading_makes_a_store_damaged(void **state)
+TEST(test_only_an_end_by_reading_makes_a_store_damaged)
 {
     static const struct {
         int number;
@@ -852,7 +852,7 @@ static void test_only_an_end_by_reading_makes_a_store_damaged(void **state)
         {SIGINT,  STATUS_IO     },
         {SIGHUP,  STATUS_IO     },
     };
-    struct world *world = *state;
+    struct world *world = test_state;
 
     open_store(world);
     append_ok(world, 2, 1, 40);
@@ -872,9 +872,9 @@ static void test_only_an_end_by_reading_makes_a_store_damaged(void **state)
 }
 
 /* To who reads a map the two are one signal. */
-static void test_a_read_error_of_the_disk_is_no_damage(void **state)
+TEST(test_a_read_error_of_the_disk_is_no_damage)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct err err;
 
     open_store(world);
@@ -892,9 +892,9 @@ static void test_a_read_error_of_the_disk_is_no_damage(void **state)
 }
 
 /* A copy put back later is whole: only the others, and the mark outside, can tell. */
-static void test_a_rolled_back_store_is_whole(void **state)
+TEST(test_a_rolled_back_store_is_whole)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     char *old = NULL;
     char path[TEST_PATH_SIZE];
     size_t size = 0;
@@ -923,12 +923,12 @@ static void assert_mark(const struct world *world, const struct raft_memory *mar
     assert_memory_equal(&read, mark, sizeof read);
 }
 
-static void test_a_mark_is_kept_and_its_damage_found(void **state)
+TEST(test_a_mark_is_kept_and_its_damage_found)
 {
     static const struct raft_memory none = {0};
     static const struct raft_memory first = {UINT64_C(0x1122334455667788), 2, 3, 1};
     static const struct raft_memory second = {UINT64_C(0x1122334455667788), UINT64_MAX, 4, 5};
-    struct world *world = *state;
+    struct world *world = test_state;
     char path[TEST_PATH_SIZE];
     struct raft_memory read;
     struct err err;
@@ -955,36 +955,4 @@ static void test_a_mark_is_kept_and_its_damage_found(void **state)
         assert_mark(world, &first);
     }
     assert_int_not_equal(mark_write("/nonexistent/folder", &first, &err), STATUS_OK);
-}
-
-int main(void)
-{
-#define STORE_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
-    static const struct CMUnitTest tests[] = {
-        STORE_TEST(test_a_new_store_is_empty_but_for_its_incarnation),
-        STORE_TEST(test_the_file_is_reserved_and_not_inherited),
-        STORE_TEST(test_what_was_written_is_there_after_reopening),
-        STORE_TEST(test_a_tail_is_replaced_in_one_write),
-        STORE_TEST(test_a_snapshot_drops_what_is_before_it),
-        STORE_TEST(test_the_store_levels_off),
-        STORE_TEST(test_a_snapshot_may_be_ahead_of_the_whole_log),
-        STORE_TEST(test_many_writes_are_one_transaction),
-        STORE_TEST(test_a_second_owner_is_refused),
-        STORE_TEST(test_a_full_map_is_full_and_leaves_what_was_there),
-        STORE_TEST(test_each_failing_call_leaves_the_old_state_or_the_new),
-        STORE_TEST(test_each_failing_call_of_a_creation_can_be_tried_again),
-        STORE_TEST(test_a_failed_load_says_so),
-        STORE_TEST(test_rot_in_an_entry_is_found_and_named),
-        STORE_TEST(test_rot_anywhere_is_found_or_harmless),
-        STORE_TEST(test_a_store_with_a_page_of_garbage_is_damaged_or_takes_writes),
-        STORE_TEST(test_no_ordinary_list_of_free_pages_counts_as_damage),
-        STORE_TEST(test_a_file_that_was_cut_off_is_refused),
-        STORE_TEST(test_a_store_of_another_version_is_left_alone),
-        STORE_TEST(test_only_an_end_by_reading_makes_a_store_damaged),
-        STORE_TEST(test_a_read_error_of_the_disk_is_no_damage),
-        STORE_TEST(test_a_rolled_back_store_is_whole),
-        STORE_TEST(test_a_mark_is_kept_and_its_damage_found),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -211,7 +211,7 @@ static void open_store(struct world *world, uint64_t remind_ms)
     test_ok(store_uv_open(&world->loop, &settings, &events, world, &world->store, &err), &err);
 }
 
-static int set_up_world(void **state, uint64_t remind_ms)
+static void set_up_world(uint64_t remind_ms)
 {
     static struct world world;
 
@@ -228,18 +228,17 @@ static int set_up_world(void **state, uint64_t remind_ms)
     assert_int_equal(uv_timer_init(&world.loop, &world.tick), 0);
     assert_int_equal(uv_timer_start(&world.tick, on_tick, 5, 5), 0);
     open_store(&world, remind_ms);
-    *state = &world;
-    return 0;
+    test_state = &world;
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    return set_up_world(state, 0);
+    set_up_world(0);
 }
 
-static int set_up_that_reminds(void **state)
+static void set_up_that_reminds(void)
 {
-    return set_up_world(state, 1);
+    set_up_world(1);
 }
 
 static void close_store(struct world *world)
@@ -250,9 +249,9 @@ static void close_store(struct world *world)
     }
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     atomic_store(&commit_held, 0);
     close_store(world);
@@ -260,8 +259,9 @@ static int tear_down(void **state)
     (void)uv_run(&world->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&world->loop), 0); /* Nothing was left open. */
     test_dir_remove(world->dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void submit_marked(struct world *world, uint64_t marked_index)
 {
@@ -286,9 +286,9 @@ static void submit(struct world *world)
 
 /* --------------------------------------------------------------------------- tests */
 
-static void test_what_is_submitted_is_done_later_and_in_order(void **state)
+TEST(test_what_is_submitted_is_done_later_and_in_order)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_stats stats;
 
     for (int i = 0; i < 200; i++) {
@@ -304,9 +304,9 @@ static void test_what_is_submitted_is_done_later_and_in_order(void **state)
     assert_true(stats.commit_last_us > 0);
 }
 
-static void test_what_waits_for_a_slow_disk_is_one_transaction(void **state)
+TEST(test_what_waits_for_a_slow_disk_is_one_transaction)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_stats stats;
     const int begun = atomic_load(&commits_begun);
 
@@ -325,9 +325,9 @@ static void test_what_waits_for_a_slow_disk_is_one_transaction(void **state)
     assert_int_equal(atomic_load(&commits_begun), begun + 2);
 }
 
-static void test_a_full_disk_is_tried_again_and_nothing_is_done_before(void **state)
+TEST(test_a_full_disk_is_tried_again_and_nothing_is_done_before)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_stats stats;
     const int begun = atomic_load(&commits_begun);
 
@@ -346,9 +346,9 @@ static void test_a_full_disk_is_tried_again_and_nothing_is_done_before(void **st
     assert_int_equal(world->failed_count, 0);
 }
 
-static void test_a_full_disk_is_told_when_it_begins_and_when_it_is_over(void **state)
+TEST(test_a_full_disk_is_told_when_it_begins_and_when_it_is_over)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     for (uint32_t time = 1; time <= 2; time++) {
         const int begun = atomic_load(&commits_begun);
@@ -368,9 +368,9 @@ static void test_a_full_disk_is_told_when_it_begins_and_when_it_is_over(void **s
     assert_int_equal(world->has_room_count, 2);
 }
 
-static void test_a_full_disk_is_told_again_when_it_lasts(void **state)
+TEST_WITH(test_a_full_disk_is_told_again_when_it_lasts, set_up_that_reminds, tear_down)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     atomic_store(&commit_failure, ENOSPC);
     submit(world);
@@ -379,9 +379,9 @@ static void test_a_full_disk_is_told_again_when_it_lasts(void **state)
     assert_int_equal(world->done, 0);
 }
 
-static void test_a_failed_commit_is_told_once_and_ends_all_completions(void **state)
+TEST(test_a_failed_commit_is_told_once_and_ends_all_completions)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     submit(world);
     RUN_UNTIL(world, world->done == 1);
@@ -398,9 +398,9 @@ static void test_a_failed_commit_is_told_once_and_ends_all_completions(void **st
     assert_int_equal(world->failed_count, 1);
 }
 
-static void test_nothing_is_done_before_its_mark_is_on_disk(void **state)
+TEST(test_nothing_is_done_before_its_mark_is_on_disk)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     /* on_done() looks; one at a time, so that no later one's mark is taken for it. */
     for (uint64_t round = 1; round <= 20; round++) {
@@ -412,9 +412,9 @@ static void test_nothing_is_done_before_its_mark_is_on_disk(void **state)
 }
 
 /* A power cut between the two must not make a sound store look rolled back. */
-static void test_a_mark_never_says_more_than_the_database(void **state)
+TEST(test_a_mark_never_says_more_than_the_database)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     submit(world);
     RUN_UNTIL(world, world->done == 1);
@@ -427,9 +427,9 @@ static void test_a_mark_never_says_more_than_the_database(void **state)
     assert_int_equal(marked_index(world), 2);
 }
 
-static void test_what_is_committed_and_not_marked_is_not_committed_again(void **state)
+TEST(test_what_is_committed_and_not_marked_is_not_committed_again)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     int begun;
 
     submit(world);
@@ -447,9 +447,9 @@ static void test_what_is_committed_and_not_marked_is_not_committed_again(void **
     assert_int_equal(world->failed_count, 0);
 }
 
-static void test_a_mark_that_fails_is_a_failure_of_the_store(void **state)
+TEST(test_a_mark_that_fails_is_a_failure_of_the_store)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     atomic_store(&mark_failure, EIO);
     submit(world);
@@ -457,9 +457,9 @@ static void test_a_mark_that_fails_is_a_failure_of_the_store(void **state)
     assert_int_equal(world->done, 0);
 }
 
-static void test_what_the_mark_says_already_costs_no_write(void **state)
+TEST(test_what_the_mark_says_already_costs_no_write)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     submit_marked(world, 9);
     RUN_UNTIL(world, world->done == 1);
@@ -468,9 +468,9 @@ static void test_what_the_mark_says_already_costs_no_write(void **state)
     assert_int_equal(atomic_load(&marks_synced), 1);
 }
 
-static void test_closing_writes_what_was_submitted(void **state)
+TEST(test_closing_writes_what_was_submitted)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
     struct store_lmdb_settings lmdb = {.dir = world->dir};
     struct store_lmdb *db;
     struct store_image *image;
@@ -488,36 +488,13 @@ static void test_closing_writes_what_was_submitted(void **state)
     store_lmdb_close(db);
 }
 
-static void test_closing_does_not_wait_for_a_full_disk(void **state)
+TEST(test_closing_does_not_wait_for_a_full_disk)
 {
-    struct world *world = *state;
+    struct world *world = test_state;
 
     atomic_store(&commit_failure, ENOSPC);
     submit(world);
     RUN_UNTIL(world, world->full_count == 1);
     close_store(world);
     assert_int_equal(world->done, 0);
-}
-
-int main(void)
-{
-#define STORE_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
-    static const struct CMUnitTest tests[] = {
-        STORE_TEST(test_what_is_submitted_is_done_later_and_in_order),
-        STORE_TEST(test_what_waits_for_a_slow_disk_is_one_transaction),
-        STORE_TEST(test_a_full_disk_is_tried_again_and_nothing_is_done_before),
-        STORE_TEST(test_a_full_disk_is_told_when_it_begins_and_when_it_is_over),
-        cmocka_unit_test_setup_teardown(
-            test_a_full_disk_is_told_again_when_it_lasts, set_up_that_reminds, tear_down),
-        STORE_TEST(test_a_failed_commit_is_told_once_and_ends_all_completions),
-        STORE_TEST(test_nothing_is_done_before_its_mark_is_on_disk),
-        STORE_TEST(test_a_mark_never_says_more_than_the_database),
-        STORE_TEST(test_what_is_committed_and_not_marked_is_not_committed_again),
-        STORE_TEST(test_a_mark_that_fails_is_a_failure_of_the_store),
-        STORE_TEST(test_what_the_mark_says_already_costs_no_write),
-        STORE_TEST(test_closing_writes_what_was_submitted),
-        STORE_TEST(test_closing_does_not_wait_for_a_full_disk),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -408,9 +408,8 @@ static void check_store(const struct stored *stored)
     assert_decisions(stored, &cluster);
 }
 
-static void a_store_has_all_that_the_release_had_decided(void **unused)
+TEST(a_store_has_all_that_the_release_had_decided)
 {
-    (void)unused;
     check_all(check_store);
 }
 
@@ -430,9 +429,8 @@ static void check_store_after_shutdown(const struct stored *stored)
     assert_true(look.high_water.lsn >= get_lsn(stored->state, "postgresql.wal_end"));
 }
 
-static void a_store_whose_votes_are_taken_opens_whole(void **unused)
+TEST(a_store_whose_votes_are_taken_opens_whole)
 {
-    (void)unused;
     check_since(LEVEL_ALONE, "alone", check_store_after_shutdown);
 }
 
@@ -518,9 +516,8 @@ static void check_events(const struct stored *stored)
     assert_int_equal(event_sum_losses(&store).transactions, get_number(said, "transactions"));
 }
 
-static void events_and_losses_are_still_known(void **unused)
+TEST(events_and_losses_are_still_known)
 {
-    (void)unused;
     check_since(LEVEL_ALONE, "stored", check_events);
 }
 
@@ -537,9 +534,8 @@ static void check_earlier_history(const struct stored *stored)
     free(text);
 }
 
-static void the_history_from_before_a_major_upgrade_is_still_known(void **unused)
+TEST(the_history_from_before_a_major_upgrade_is_still_known)
 {
-    (void)unused;
     check_since(LEVEL_ALONE, "upgraded", check_earlier_history);
 }
 
@@ -554,9 +550,8 @@ static void check_former_cluster(const struct stored *stored)
     assert_false(swap_is_former(&formers, number + 1));
 }
 
-static void the_cluster_from_before_a_major_upgrade_is_still_known(void **unused)
+TEST(the_cluster_from_before_a_major_upgrade_is_still_known)
 {
-    (void)unused;
     check_from(RELEASE_0_7_0, "upgraded", check_former_cluster);
 }
 
@@ -591,9 +586,8 @@ static void check_record(const struct stored *stored)
     }
 }
 
-static void a_data_directory_keeps_its_record_and_its_high_water_mark(void **unused)
+TEST(a_data_directory_keeps_its_record_and_its_high_water_mark)
 {
-    (void)unused;
     check_all(check_record);
 }
 
@@ -620,9 +614,8 @@ static void check_member_list(const struct stored *stored)
     }
 }
 
-static void a_data_directory_still_lists_the_members(void **unused)
+TEST(a_data_directory_still_lists_the_members)
 {
-    (void)unused;
     check_from(RELEASE_0_8_0, "stored", check_member_list);
 }
 
@@ -657,13 +650,12 @@ static void check_slots(const struct stored *stored)
     }
 }
 
-static void the_notes_beside_logical_slots_are_still_understood(void **unused)
+TEST(the_notes_beside_logical_slots_are_still_understood)
 {
-    (void)unused;
     check_from(RELEASE_0_8_0, "slots", check_slots);
 }
 
-static void the_record_of_a_sort_order_is_still_understood(void **unused)
+TEST(the_record_of_a_sort_order_is_still_understood)
 {
     json_t *said = load_said(RELEASE_0_8_0, "sort_order");
     const char *record = get_text(said, "record");
@@ -671,7 +663,6 @@ static void the_record_of_a_sort_order_is_still_understood(void **unused)
     char again[SORT_RECORD_SIZE];
     struct text text;
 
-    (void)unused;
     assert_true(sort_record_find(record, (uint32_t)get_number(said, "collation"), &entry));
     assert_int_not_equal(entry.built, 0);
     text_init(&text, again, sizeof again);
@@ -715,9 +706,8 @@ static void check_wal_notes(const struct stored *stored)
     }
 }
 
-static void unarchived_wal_and_lost_transactions_are_still_known(void **unused)
+TEST(unarchived_wal_and_lost_transactions_are_still_known)
 {
-    (void)unused;
     check_all(check_wal_notes);
 }
 
@@ -741,9 +731,8 @@ static void check_owed_wal(const struct stored *stored)
     free(command);
 }
 
-static void wal_that_a_stop_has_left_to_the_next_start_keeps_its_command(void **unused)
+TEST(wal_that_a_stop_has_left_to_the_next_start_keeps_its_command)
 {
-    (void)unused;
     check_from(RELEASE_0_7_0, "owed", check_owed_wal);
 }
 
@@ -769,9 +758,8 @@ static void check_history_copy(const struct stored *stored)
     assert_string_equal(after, before);
 }
 
-static void an_emptied_history_file_is_restored_from_the_copy_of_the_release(void **unused)
+TEST(an_emptied_history_file_is_restored_from_the_copy_of_the_release)
 {
-    (void)unused;
     check_all(check_history_copy);
 }
 
@@ -813,29 +801,7 @@ static void check_volume_notes(const struct stored *stored)
     assert_non_null(strstr(err.text, node_dir));
 }
 
-static void a_volume_that_the_release_has_noted_is_missed(void **unused)
+TEST(a_volume_that_the_release_has_noted_is_missed)
 {
-    (void)unused;
     check_all(check_volume_notes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_store_has_all_that_the_release_had_decided),
-        cmocka_unit_test(a_store_whose_votes_are_taken_opens_whole),
-        cmocka_unit_test(events_and_losses_are_still_known),
-        cmocka_unit_test(the_history_from_before_a_major_upgrade_is_still_known),
-        cmocka_unit_test(the_cluster_from_before_a_major_upgrade_is_still_known),
-        cmocka_unit_test(a_data_directory_keeps_its_record_and_its_high_water_mark),
-        cmocka_unit_test(a_data_directory_still_lists_the_members),
-        cmocka_unit_test(the_notes_beside_logical_slots_are_still_understood),
-        cmocka_unit_test(the_record_of_a_sort_order_is_still_understood),
-        cmocka_unit_test(unarchived_wal_and_lost_transactions_are_still_known),
-        cmocka_unit_test(wal_that_a_stop_has_left_to_the_next_start_keeps_its_command),
-        cmocka_unit_test(an_emptied_history_file_is_restored_from_the_copy_of_the_release),
-        cmocka_unit_test(a_volume_that_the_release_has_noted_is_missed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -369,11 +369,11 @@ static void make_node(struct node_under_test *node, const char *name)
     open_node(node);
 }
 
-int set_up_nodes(void **state)
+void set_up_nodes(void)
 {
     const char *build = getenv("PGBATON_BUILD");
 
-    (void)state;
+    (void)setenv("LC_ALL", "C.UTF-8", 1);
     assert_non_null(build);
     (void)snprintf(guard_program, sizeof guard_program, "%s/pgbaton-guard", build);
     assert_true(file_exists(guard_program));
@@ -385,7 +385,6 @@ int set_up_nodes(void **state)
     assert_int_equal(chmod(folder, 0755), 0);
     make_node(a, "a");
     make_node(b, "b");
-    return 0;
 }
 
 void signal_guard(const struct node_under_test *node, int signal_number)
@@ -408,9 +407,8 @@ void end_guard(const struct node_under_test *node)
     signal_guard(node, SIGTERM);
 }
 
-static int tear_down(void **state)
+void tear_down_nodes(void)
 {
-    (void)state;
     for (size_t i = 0; i < NODES; i++) {
         struct node_under_test *node = &nodes[i];
         struct pg_action stop = new_action(PG_ACTION_STOP);
@@ -428,7 +426,6 @@ static int tear_down(void **state)
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
     test_dir_remove(folder);
-    return 0;
 }
 
 bool has_file(const struct node_under_test *node, const char *name)
@@ -708,32 +705,4 @@ void switch_over(uint64_t epoch)
     follow(a, b);
     sql(b, "CHECKPOINT", NULL, 0); /* So that its control file names the new timeline. */
     catch_up(a, b);
-}
-
-/* After a failure the rest of the story would only wait for one deadline after the other. */
-static void run_unless_broken(void **state)
-{
-    static bool is_broken;
-    const struct CMUnitTest *test = *state;
-
-    if (is_broken) {
-        skip();
-    }
-    is_broken = true;
-    test->test_func(state); /* It does not return if it fails. */
-    is_broken = false;
-}
-
-int run_story(struct CMUnitTest *story, size_t count, CMFixtureFunction set_up)
-{
-    struct CMUnitTest tests[64];
-
-    assert_in_range(count, 1, ARRAY_SIZE(tests));
-    for (size_t i = 0; i < count; i++) {
-        tests[i] = story[i];
-        tests[i].test_func = run_unless_broken;
-        tests[i].initial_state = &story[i];
-    }
-    (void)setenv("LC_ALL", "C.UTF-8", 1);
-    return _cmocka_run_group_tests("story", tests, count, set_up, tear_down);
 }

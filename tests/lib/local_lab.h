@@ -83,7 +83,7 @@ struct hidden {
 /* --- How a story begins. Each step needs the one before it. --- */
 
 /* Both nodes have a guard and an empty directory. */
-int set_up_nodes(void **state);
+void set_up_nodes(void);
 
 /* Node a becomes the primary of a new cluster, in epoch 1. */
 void make_primary(void);
@@ -94,8 +94,13 @@ void make_standby(void);
 /* Node b becomes the primary on timeline 2, and node a streams from it. */
 void switch_over(uint64_t epoch);
 
-/* Returns the exit status. When a case fails, the rest of this story is skipped. */
-int run_story(struct CMUnitTest *story, size_t count, CMFixtureFunction set_up);
+/* Stops both nodes, and removes their files. */
+void tear_down_nodes(void);
+
+/* Makes a story of the file's tests. After a failure the rest would only wait for its deadlines. */
+#define STORY(set_up)                          \
+    AROUND_ALL_TESTS(set_up, tear_down_nodes); \
+    STOP_AT_FIRST_FAILURE()
 
 /* --- What several stories do. --- */
 

@@ -1,6 +1,6 @@
 /*
- * tests/lib/test.h - what every test program includes: cmocka with the headers that it needs, and
- * folders for temporary files.
+ * tests/lib/test.h - what every test program includes: cmocka with the headers that it needs,
+ * TEST(), and folders for temporary files.
  */
 #ifndef PGBATON_TESTS_LIB_TEST_H
 #define PGBATON_TESTS_LIB_TEST_H
@@ -15,6 +15,7 @@
 
 #include "base/attr.h"
 #include "base/status.h"
+#include "tests/lib/runner.h"
 
 #define TEST_PATH_SIZE 256
 

@@ -14,9 +14,8 @@ static enum auth_verdict judge_login(const char *username, const char *password)
     return auth_judge(&with_password, &caller);
 }
 
-static void test_only_the_right_name_and_password_pass(void **state)
+TEST(test_only_the_right_name_and_password_pass)
 {
-    (void)state;
     assert_int_equal(judge_login("admin", "sesame"), AUTH_OK);
     assert_int_equal(judge_login("admin", "\xef\xbb\xbfsesame"), AUTH_OK);
     assert_int_equal(judge_login(NULL, NULL), AUTH_NO_LOGIN);
@@ -31,18 +30,17 @@ static void test_only_the_right_name_and_password_pass(void **state)
     assert_int_equal(judge_login("sesame", "admin"), AUTH_WRONG_LOGIN);
 }
 
-static void test_a_name_without_a_password_is_asked_for_the_name(void **state)
+TEST(test_a_name_without_a_password_is_asked_for_the_name)
 {
     const struct auth_rules rules = {.username = "admin"};
     const struct auth_caller right = {.has_login = true, .username = "admin", .password = ""};
     const struct auth_caller wrong = {.has_login = true, .username = "admin", .password = "x"};
 
-    (void)state;
     assert_int_equal(auth_judge(&rules, &right), AUTH_OK);
     assert_int_equal(auth_judge(&rules, &wrong), AUTH_WRONG_LOGIN);
 }
 
-static void test_a_sample_password_counts_only_where_no_login_would_be_needed(void **state)
+TEST(test_a_sample_password_counts_only_where_no_login_would_be_needed)
 {
     struct auth_rules rules = {
         .check_address = true, .username = "admin", .password = "change-me-api"};
@@ -52,7 +50,6 @@ static void test_a_sample_password_counts_only_where_no_login_would_be_needed(vo
         .username = "admin",
         .password = "change-me-api"};
 
-    (void)state;
     assert_int_equal(auth_code(auth_judge(&rules, &caller)), 403);
     assert_false(auth_sees_secrets(&rules, &caller));
     caller.password = "\xef\xbb\xbf"
@@ -76,7 +73,7 @@ static void test_a_sample_password_counts_only_where_no_login_would_be_needed(vo
     assert_int_equal(auth_judge(&rules, &caller), AUTH_SAMPLE);
 }
 
-static void test_checks_come_in_their_order(void **state)
+TEST(test_checks_come_in_their_order)
 {
     const struct auth_rules rules = {
         .check_address = true,
@@ -86,7 +83,6 @@ static void test_checks_come_in_their_order(void **state)
     };
     struct auth_caller caller = {0};
 
-    (void)state;
     assert_int_equal(auth_judge(&rules, &caller), AUTH_ADDRESS);
     caller.address_allowed = true;
     assert_int_equal(auth_judge(&rules, &caller), AUTH_CERTIFICATE);
@@ -99,19 +95,18 @@ static void test_checks_come_in_their_order(void **state)
     assert_int_equal(auth_judge(&rules, &caller), AUTH_OK);
 }
 
-static void test_without_rules_only_this_machine_may_change_something(void **state)
+TEST(test_without_rules_only_this_machine_may_change_something)
 {
     const struct auth_rules rules = {0};
     struct auth_caller caller = {.address_allowed = true, .certificate_ok = true};
 
-    (void)state;
     assert_int_equal(auth_judge(&rules, &caller), AUTH_NOT_LOCAL);
     assert_non_null(strstr(auth_text(AUTH_NOT_LOCAL), "restapi.authentication"));
     caller.local = true;
     assert_int_equal(auth_judge(&rules, &caller), AUTH_OK);
 }
 
-static void test_any_one_rule_lets_others_in(void **state)
+TEST(test_any_one_rule_lets_others_in)
 {
     static const struct auth_rules rules[] = {
         {.check_address = true},
@@ -126,13 +121,12 @@ static void test_any_one_rule_lets_others_in(void **state)
         .password = "sesame",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
         assert_int_equal(auth_judge(&rules[i], &caller), AUTH_OK);
     }
 }
 
-static void test_a_web_page_needs_a_login_and_to_be_our_own(void **state)
+TEST(test_a_web_page_needs_a_login_and_to_be_our_own)
 {
     const struct auth_rules open = {0};
     const struct auth_rules allowlist = {.check_address = true};
@@ -146,7 +140,6 @@ static void test_a_web_page_needs_a_login_and_to_be_our_own(void **state)
         .password = "sesame",
     };
 
-    (void)state;
     assert_int_equal(auth_judge(&open, &caller), AUTH_PAGE);
     assert_int_equal(auth_judge(&allowlist, &caller), AUTH_PAGE);
     assert_int_equal(auth_judge(&login, &caller), AUTH_PAGE); /* Browsers remember passwords. */
@@ -156,9 +149,8 @@ static void test_a_web_page_needs_a_login_and_to_be_our_own(void **state)
     assert_int_equal(auth_judge(&login, &caller), AUTH_OK);
 }
 
-static void test_verdicts_have_codes_and_words(void **state)
+TEST(test_verdicts_have_codes_and_words)
 {
-    (void)state;
     assert_int_equal(auth_code(AUTH_OK), 200);
     assert_int_equal(auth_code(AUTH_ADDRESS), 403);
     assert_int_equal(auth_code(AUTH_CERTIFICATE), 403);
@@ -170,12 +162,11 @@ static void test_verdicts_have_codes_and_words(void **state)
     assert_string_not_equal(auth_text(AUTH_NO_LOGIN), auth_text(AUTH_WRONG_LOGIN));
 }
 
-static void test_a_network_contains_what_shares_its_first_bits(void **state)
+TEST(test_a_network_contains_what_shares_its_first_bits)
 {
     struct auth_net net = {.address = {{0x20, 0x01, 0xff}}, .prefix_bits = 0};
     struct ip address = {{0}};
 
-    (void)state;
     assert_true(auth_net_contains(&net, &address));
     for (uint8_t bits = 1; bits <= 128; bits++) {
         net.prefix_bits = bits;
@@ -192,7 +183,7 @@ static void test_a_network_contains_what_shares_its_first_bits(void **state)
     }
 }
 
-static void test_the_host_of_a_url(void **state)
+TEST(test_the_host_of_a_url)
 {
     static const struct {
         const char *url;
@@ -209,29 +200,10 @@ static void test_the_host_of_a_url(void **state)
     };
     char host[32];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(auth_url_host(cases[i].url, host, sizeof host), cases[i].want != NULL);
         if (cases[i].want != NULL) {
             assert_string_equal(host, cases[i].want);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_the_right_name_and_password_pass),
-        cmocka_unit_test(test_a_name_without_a_password_is_asked_for_the_name),
-        cmocka_unit_test(test_a_sample_password_counts_only_where_no_login_would_be_needed),
-        cmocka_unit_test(test_checks_come_in_their_order),
-        cmocka_unit_test(test_without_rules_only_this_machine_may_change_something),
-        cmocka_unit_test(test_any_one_rule_lets_others_in),
-        cmocka_unit_test(test_a_web_page_needs_a_login_and_to_be_our_own),
-        cmocka_unit_test(test_verdicts_have_codes_and_words),
-        cmocka_unit_test(test_a_network_contains_what_shares_its_first_bits),
-        cmocka_unit_test(test_the_host_of_a_url),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,7 +89,7 @@ static uint32_t check(const char *path, const struct ha_health *health)
     return health_check(&query, health, NULL);
 }
 
-static void test_every_path_in_every_state(void **state)
+TEST(test_every_path_in_every_state)
 {
     static const struct ha_health *const nodes[] = {
         &primary,  &broken_primary, &stale_primary, &standby,      &quiet_standby, &lonely_standby,
@@ -125,7 +125,6 @@ static void test_every_path_in_every_state(void **state)
         {"",                       "..........."},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         for (size_t j = 0; j < ARRAY_SIZE(nodes); j++) {
             const uint32_t want = cases[i].yes[j] == '.' ? 503 : 200;
@@ -147,11 +146,10 @@ static uint32_t check_with(
     return health_check(&query, health, NULL);
 }
 
-static void test_a_limit_to_the_lag_is_measured_at_what_was_replayed(void **state)
+TEST(test_a_limit_to_the_lag_is_measured_at_what_was_replayed)
 {
     struct ha_health unknown = standby;
 
-    (void)state;
     unknown.leader_lsn = 0;
     assert_int_equal(check_with("/replica", &standby, "lag", "100"), 200);
     assert_int_equal(check_with("/replica", &standby, "lag", "99"), 503);
@@ -166,9 +164,8 @@ static void test_a_limit_to_the_lag_is_measured_at_what_was_replayed(void **stat
     assert_int_equal(check_with("/async", &standby, "lag", "99"), 503);
 }
 
-static void test_the_state_of_replication_can_be_asked_for(void **state)
+TEST(test_the_state_of_replication_can_be_asked_for)
 {
-    (void)state;
     assert_int_equal(check_with("/replica", &standby, "replication_state", "streaming"), 200);
     assert_int_equal(
         check_with("/replica", &lonely_standby, "replication_state", "streaming"), 503);
@@ -176,7 +173,7 @@ static void test_the_state_of_replication_can_be_asked_for(void **state)
         check_with("/replica", &lonely_standby, "replication_state", "in archive recovery"), 200);
 }
 
-static void test_tags_filter_what_is_not_about_the_leader(void **state)
+TEST(test_tags_filter_what_is_not_about_the_leader)
 {
     static const struct {
         const char *name;
@@ -199,7 +196,6 @@ static void test_tags_filter_what_is_not_about_the_leader(void **state)
     struct tree tree;
     struct node *tags;
 
-    (void)state;
     tree_init(&tree, memory, sizeof memory);
     tags = tree_map(&tree);
     tree_put(&tree, tags, "dc", tree_string(&tree, "east"));
@@ -221,14 +217,13 @@ static void test_tags_filter_what_is_not_about_the_leader(void **state)
     }
 }
 
-static void test_all_tags_must_match_and_there_may_not_be_too_many(void **state)
+TEST(test_all_tags_must_match_and_there_may_not_be_too_many)
 {
     char memory[2048];
     struct tree tree;
     struct node *tags;
     struct health_query query;
 
-    (void)state;
     tree_init(&tree, memory, sizeof memory);
     tags = tree_map(&tree);
     tree_put(&tree, tags, "a", tree_string(&tree, "1"));
@@ -263,11 +258,10 @@ static uint32_t readiness(const struct ha_health *health, const char *lag, const
     return health_readiness(&query, health);
 }
 
-static void test_ready_is_the_lease_holder_or_a_standby_that_keeps_up(void **state)
+TEST(test_ready_is_the_lease_holder_or_a_standby_that_keeps_up)
 {
     struct ha_health alone = standby;
 
-    (void)state;
     assert_int_equal(readiness(&primary, NULL, NULL), 200);
     assert_int_equal(readiness(&broken_primary, NULL, NULL), 200);
     assert_int_equal(readiness(&stale_primary, NULL, NULL), 503);
@@ -294,12 +288,11 @@ static uint32_t check_new_sessions(const char *path, const struct ha_health *hea
     return health_check(&query, health, NULL);
 }
 
-static void test_only_a_caller_that_asks_hears_of_a_stop_beforehand(void **state)
+TEST(test_only_a_caller_that_asks_hears_of_a_stop_beforehand)
 {
     struct ha_health stopping = primary;
     struct health_query plain;
 
-    (void)state;
     stopping.ends_soon = true;
     health_query_init(&plain, "/primary");
     assert_int_equal(health_check(&plain, &stopping, NULL), 200);
@@ -319,11 +312,10 @@ static uint32_t check_waiting(const char *count, const struct ha_health *health)
     return health_check(&query, health, NULL);
 }
 
-static void test_only_a_crowd_waits_for_the_replicas_of_a_new_primary(void **state)
+TEST(test_only_a_crowd_waits_for_the_replicas_of_a_new_primary)
 {
     struct ha_health young = primary;
 
-    (void)state;
     young.awaits_replicas = true;
     assert_int_equal(check_waiting("51", &young), 503);
     assert_int_equal(check_waiting("50", &young), 200);
@@ -331,20 +323,4 @@ static void test_only_a_crowd_waits_for_the_replicas_of_a_new_primary(void **sta
     assert_int_equal(check_waiting("many", &young), 200);
     assert_int_equal(check_new_sessions("/primary", &young), 200);
     assert_int_equal(check_waiting("1000", &primary), 200);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_path_in_every_state),
-        cmocka_unit_test(test_only_a_caller_that_asks_hears_of_a_stop_beforehand),
-        cmocka_unit_test(test_only_a_crowd_waits_for_the_replicas_of_a_new_primary),
-        cmocka_unit_test(test_a_limit_to_the_lag_is_measured_at_what_was_replayed),
-        cmocka_unit_test(test_the_state_of_replication_can_be_asked_for),
-        cmocka_unit_test(test_tags_filter_what_is_not_about_the_leader),
-        cmocka_unit_test(test_all_tags_must_match_and_there_may_not_be_too_many),
-        cmocka_unit_test(test_ready_is_the_lease_holder_or_a_standby_that_keeps_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

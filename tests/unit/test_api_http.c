@@ -17,11 +17,10 @@ static uint32_t parse(const char *head, struct http_request *request)
     return http_parse(bytes, size, request);
 }
 
-static void test_a_request_is_taken_apart(void **state)
+TEST(test_a_request_is_taken_apart)
 {
     struct http_request request;
 
-    (void)state;
     assert_int_equal(
         parse(
             "PATCH /my%20config?a=1&b HTTP/1.1\r\n"
@@ -42,7 +41,7 @@ static void test_a_request_is_taken_apart(void **state)
     assert_int_equal(request.body_bytes, 12);
 }
 
-static void test_a_connection_ends_when_its_caller_wants_that(void **state)
+TEST(test_a_connection_ends_when_its_caller_wants_that)
 {
     static const struct {
         const char *head;
@@ -61,14 +60,13 @@ static void test_a_connection_ends_when_its_caller_wants_that(void **state)
     };
     struct http_request request;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(parse(cases[i].head, &request), 0);
         assert_int_equal(request.keep_alive, cases[i].want);
     }
 }
 
-static void test_what_can_be_read_in_two_ways_is_refused(void **state)
+TEST(test_what_can_be_read_in_two_ways_is_refused)
 {
     static const struct {
         const char *head;
@@ -108,7 +106,6 @@ static void test_what_can_be_read_in_two_ways_is_refused(void **state)
     static const char with_nul[] = "GET /a\0b HTTP/1.1\r\n\r\n";
     struct http_request request;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const uint32_t code = parse(cases[i].head, &request);
 
@@ -120,11 +117,10 @@ static void test_what_can_be_read_in_two_ways_is_refused(void **state)
     assert_int_equal(http_parse(bytes, sizeof with_nul - 1, &request), 400);
 }
 
-static void test_proxies_send_whole_urls(void **state)
+TEST(test_proxies_send_whole_urls)
 {
     struct http_request request;
 
-    (void)state;
     assert_int_equal(
         parse("GET http://n1:8008/primary?x HTTP/1.1\r\nVia: 1.1 p\r\n\r\n", &request), 0);
     assert_string_equal(request.path, "/primary");
@@ -135,13 +131,12 @@ static void test_proxies_send_whole_urls(void **state)
 }
 
 /* Wherever the bytes of a head are parted, its end is found, and found once. */
-static void test_a_head_may_come_in_pieces(void **state)
+TEST(test_a_head_may_come_in_pieces)
 {
     static const char *const heads[] = {
         "GET / HTTP/1.1\r\nHost: x\r\n\r\nGET", "GET / HTTP/1.0\n\nGET", "GET / HTTP/1.0\r\n\nGET",
         "\r\n\n\r\nGET / HTTP/1.0\r\n\r\nGET"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(heads); i++) {
         const size_t want = strlen(heads[i]) - 3;
 
@@ -154,7 +149,7 @@ static void test_a_head_may_come_in_pieces(void **state)
     }
 }
 
-static void test_arguments_are_decoded_one_after_the_other(void **state)
+TEST(test_arguments_are_decoded_one_after_the_other)
 {
     char query[] = "lag=1%4dB&&tag_dc=east+side&x&=y&z=%&n=%00";
     static const char *const want[][2] = {
@@ -168,7 +163,6 @@ static void test_arguments_are_decoded_one_after_the_other(void **state)
     const char *name;
     const char *value;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(want); i++) {
         assert_true(http_argument(&at, &name, &value));
         assert_string_equal(name, want[i][0]);
@@ -177,7 +171,7 @@ static void test_arguments_are_decoded_one_after_the_other(void **state)
     assert_false(http_argument(&at, &name, &value));
 }
 
-static void test_logins_are_read(void **state)
+TEST(test_logins_are_read)
 {
     static const struct {
         const char *header;
@@ -197,7 +191,6 @@ static void test_logins_are_read(void **state)
         {"Basic dTpwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHA=", NULL }, /* Does not fit. */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char text[16];
         const char *username = NULL;
@@ -212,7 +205,7 @@ static void test_logins_are_read(void **state)
     }
 }
 
-static void test_each_form_of_a_request_names_its_host_and_path(void **state)
+TEST(test_each_form_of_a_request_names_its_host_and_path)
 {
     static const struct {
         const char *head;
@@ -228,7 +221,6 @@ static void test_each_form_of_a_request_names_its_host_and_path(void **state)
     };
     struct http_request request;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(parse(cases[i].head, &request), 0);
         assert_string_equal(request.method, "GET");
@@ -239,20 +231,4 @@ static void test_each_form_of_a_request_names_its_host_and_path(void **state)
     assert_int_equal(http_head_size("\r\n\r\n", 4, 0), 0);
     assert_int_equal(http_refuse_long_head("\r\nGET /a", 8), 414);
     assert_int_equal(http_refuse_long_head("GET / HTTP/1.1\nX", 16), 431);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_request_is_taken_apart),
-        cmocka_unit_test(test_a_connection_ends_when_its_caller_wants_that),
-        cmocka_unit_test(test_what_can_be_read_in_two_ways_is_refused),
-        cmocka_unit_test(test_proxies_send_whole_urls),
-        cmocka_unit_test(test_a_head_may_come_in_pieces),
-        cmocka_unit_test(test_arguments_are_decoded_one_after_the_other),
-        cmocka_unit_test(test_logins_are_read),
-        cmocka_unit_test(test_each_form_of_a_request_names_its_host_and_path),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,13 +19,13 @@ static struct ip v4(uint32_t number)
     return address;
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     memset(places, 0, sizeof places);
     fair_init(&fair, 100);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 /* Connection `which` from `address`; the one that had to go for it has left. */
 static struct fair_place *enter(uint32_t which, struct ip address)
@@ -38,9 +38,8 @@ static struct fair_place *enter(uint32_t which, struct ip address)
     return superfluous;
 }
 
-static void test_each_caller_has_its_turn(void **state)
+TEST(test_each_caller_has_its_turn)
 {
-    (void)state;
     for (uint32_t i = 0; i < 10; i++) {
         assert_null(enter(i, v4(i < 8 ? 1 : i))); /* Eight of one caller, two of others. */
         fair_ready(&fair, &places[i]);
@@ -60,9 +59,8 @@ static void test_each_caller_has_its_turn(void **state)
     assert_null(fair_next(&fair));
 }
 
-static void test_the_caller_with_the_most_connections_loses_its_oldest(void **state)
+TEST(test_the_caller_with_the_most_connections_loses_its_oldest)
 {
-    (void)state;
     for (uint32_t i = 0; i < 100; i++) {
         assert_null(enter(i, v4(i % 10 == 0 ? 1 : 2))); /* 10 and 90. */
     }
@@ -73,9 +71,8 @@ static void test_the_caller_with_the_most_connections_loses_its_oldest(void **st
     assert_null(enter(102, v4(2))); /* There is room again. */
 }
 
-static void test_callers_with_few_connections_lose_none_for_having_the_most(void **state)
+TEST(test_callers_with_few_connections_lose_none_for_having_the_most)
 {
-    (void)state;
     /* A load balancer makes some checks at a time, among many callers that have one each. */
     for (uint32_t i = 0; i < 90; i++) {
         assert_null(enter(i, v4(100 + i)));
@@ -88,9 +85,8 @@ static void test_callers_with_few_connections_lose_none_for_having_the_most(void
     }
 }
 
-static void test_one_caller_has_its_own_limit(void **state)
+TEST(test_one_caller_has_its_own_limit)
 {
-    (void)state;
     fair_init(&fair, FAIR_PLACES_MAX);
     for (uint32_t i = 0; i < FAIR_CALLER_MAX; i++) {
         assert_null(enter(i, v4(1)));
@@ -100,7 +96,7 @@ static void test_one_caller_has_its_own_limit(void **state)
 }
 
 /* But the neighbours of this node are many machines, and one may be the load balancer. */
-static void test_whoever_has_one_ipv6_address_has_its_network(void **state)
+TEST(test_whoever_has_one_ipv6_address_has_its_network)
 {
     const struct ip near = {
         {0xfd, 2, [15] = 1}
@@ -110,7 +106,6 @@ static void test_whoever_has_one_ipv6_address_has_its_network(void **state)
     };
     struct ip caller;
 
-    (void)state;
     fair_init(&fair, FAIR_PLACES_MAX);
     for (uint32_t i = 0; i < FAIR_CALLER_MAX; i++) {
         address.bytes[15] = (uint8_t)i;
@@ -126,12 +121,11 @@ static void test_whoever_has_one_ipv6_address_has_its_network(void **state)
 }
 
 /* Everything at random: each connection that is ready has its turn, and nothing is lost. */
-static void test_nothing_is_lost(void **state)
+TEST(test_nothing_is_lost)
 {
     static bool ready[200];
     uint32_t seed = 1;
 
-    (void)state;
     for (uint32_t i = 0; i < 100000; i++) {
         uint32_t which;
         struct fair_place *place;
@@ -166,20 +160,4 @@ static void test_nothing_is_lost(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(ready); i++) {
         assert_false(ready[i]);
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_each_caller_has_its_turn),
-        TEST(test_the_caller_with_the_most_connections_loses_its_oldest),
-        TEST(test_callers_with_few_connections_lose_none_for_having_the_most),
-        TEST(test_one_caller_has_its_own_limit),
-        TEST(test_whoever_has_one_ipv6_address_has_its_network),
-        TEST(test_nothing_is_lost),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,9 +10,8 @@ static struct ha_view view;
 static struct ha_health health;
 static struct lag lag;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     memset(&lag, 0, sizeof lag);
     memset(&view, 0, sizeof view);
     health.leader_lsn = PRIMARY_LSN;
@@ -22,8 +21,9 @@ static int set_up(void **state)
         view.members[i].fresh = true;
     }
     view.members[0].leader = true;
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 /* n2 has received all but `bytes`, and its replay is twice as far behind. */
 static void note(uint64_t second, uint64_t bytes)
@@ -39,9 +39,8 @@ static uint64_t received(uint32_t age)
     return lag_peak(&lag, &lag.members[0], LAG_RECEIVE, age);
 }
 
-static void each_step_keeps_its_peak_for_an_hour(void **state)
+TEST(each_step_keeps_its_peak_for_an_hour)
 {
-    (void)state;
     note(0, 5);
     note(2, 70);
     note(4, 0);
@@ -61,9 +60,8 @@ static void each_step_keeps_its_peak_for_an_hour(void **state)
     }
 }
 
-static void old_news_are_not_taken_for_a_lag(void **state)
+TEST(old_news_are_not_taken_for_a_lag)
 {
-    (void)state;
     note(0, 5);
     view.members[1].fresh = false;
     note(10, 5);
@@ -75,24 +73,12 @@ static void old_news_are_not_taken_for_a_lag(void **state)
     assert_int_equal(received(2), 5);
 }
 
-static void a_removed_member_makes_room_and_leaves_no_trace(void **state)
+TEST(a_removed_member_makes_room_and_leaves_no_trace)
 {
-    (void)state;
     for (uint32_t i = 0; i < 3 * CLUSTER_MEMBERS_MAX; i++) {
         (void)snprintf(view.members[1].member.name, CLUSTER_NAME_SIZE, "new%u", i);
         note((uint64_t)i * 10, 9);
         assert_string_equal(lag.members[0].name, view.members[1].member.name);
         assert_int_equal(received(1), LAG_UNKNOWN);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(each_step_keeps_its_peak_for_an_hour, set_up),
-        cmocka_unit_test_setup(old_news_are_not_taken_for_a_lag, set_up),
-        cmocka_unit_test_setup(a_removed_member_makes_room_and_leaves_no_trace, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

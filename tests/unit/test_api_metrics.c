@@ -112,12 +112,11 @@ static const char *value_of(const struct sample *sample, size_t which)
     return values[which];
 }
 
-static void test_all_samples_of_three_nodes_in_their_order(void **state)
+TEST(test_all_samples_of_three_nodes_in_their_order)
 {
     static void (*const make[])(struct api_node *) = {
         api_node_init, api_node_be_standby, api_node_be_new};
 
-    (void)state;
     for (size_t which = 0; which < ARRAY_SIZE(make); which++) {
         const char *at;
         char line[200];
@@ -143,11 +142,10 @@ static void test_all_samples_of_three_nodes_in_their_order(void **state)
     }
 }
 
-static void test_each_sample_is_explained(void **state)
+TEST(test_each_sample_is_explained)
 {
     uint32_t counters = 0;
 
-    (void)state;
     api_node_init(&node);
     (void)print_node();
     assert_true(text_starts_with(
@@ -171,9 +169,8 @@ static void test_each_sample_is_explained(void **state)
     assert_int_equal(counters, 10); /* WAL 3, Raft 3, suspensions 2, log lines, commits. */
 }
 
-static void test_the_numbers_of_the_state_are_explained(void **state)
+TEST(test_the_numbers_of_the_state_are_explained)
 {
-    (void)state;
     api_node_init(&node);
     assert_non_null(strstr(
         print_node(), "\n# Values: -1=unknown, 0=initializing new cluster, 1=initdb failed, "));
@@ -182,9 +179,8 @@ static void test_the_numbers_of_the_state_are_explained(void **state)
     assert_non_null(strstr(output, ", 14=crashed, 15=suspended\n"));
 }
 
-static void test_a_postgresql_that_does_not_answer_is_unknown(void **state)
+TEST(test_a_postgresql_that_does_not_answer_is_unknown)
 {
-    (void)state;
     api_node_init(&node);
     node.facts.sql_ok = false;
     assert_non_null(strstr(print_node(), "postgres_state{scope=\"demo\",name=\"n1\"} -1\n"));
@@ -193,11 +189,10 @@ static void test_a_postgresql_that_does_not_answer_is_unknown(void **state)
     assert_non_null(strstr(print_node(), "postgres_state{scope=\"demo\",name=\"n1\"} 6\n"));
 }
 
-static void test_flags_follow_what_they_stand_for(void **state)
+TEST(test_flags_follow_what_they_stand_for)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     node.health.paused = true;
     node.facts.pending_restart = true;
@@ -227,11 +222,10 @@ static void test_flags_follow_what_they_stand_for(void **state)
     assert_non_null(strstr(output, "patroni_failsafe_member{scope=\"demo\",name=\"n1\"} 1\n"));
 }
 
-static void test_labels_are_escaped(void **state)
+TEST(test_labels_are_escaped)
 {
     struct show show;
 
-    (void)state;
     api_node_init(&node);
     show = api_node_show(&node);
     show.scope = "a\"b\\c\nd";
@@ -239,7 +233,7 @@ static void test_labels_are_escaped(void **state)
         strstr(print(&show), "pgbaton_epoch{scope=\"a\\\"b\\\\c\\nd\",name=\"n1\"} 4\n"));
 }
 
-static void test_rings_have_the_guards_numbers(void **state)
+TEST(test_rings_have_the_guards_numbers)
 {
     static const struct {
         uint32_t ring;
@@ -252,7 +246,6 @@ static void test_rings_have_the_guards_numbers(void **state)
     };
     const char *names[SHOW_RINGS_MAX];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(show_rings(cases[i].ring, names), 1);
         assert_string_equal(names[0], cases[i].name);
@@ -261,9 +254,8 @@ static void test_rings_have_the_guards_numbers(void **state)
     assert_int_equal(show_rings(UINT32_MAX, names), SHOW_RINGS_MAX);
 }
 
-static void test_each_other_member_is_heard_or_not(void **state)
+TEST(test_each_other_member_is_heard_or_not)
 {
-    (void)state;
     api_node_init(&node);
     node.view.members[2].fresh = false;
     text_copy_cut(node.view.members[2].member.name, CLUSTER_NAME_SIZE, "n\"3");
@@ -275,9 +267,8 @@ static void test_each_other_member_is_heard_or_not(void **state)
     assert_non_null(strstr(output, "pgbaton_problem{scope=\"demo\",name=\"n1\"} 1\n"));
 }
 
-static void test_suspensions_are_counted(void **state)
+TEST(test_suspensions_are_counted)
 {
-    (void)state;
     api_node_init(&node);
     node.view.members[0].status.suspension = (struct ha_suspension_report){
         .state = HA_SUSPENSION_FROZEN, .lasted_ms = 3500, .resumed_count = 4, .killed_count = 2};
@@ -287,9 +278,8 @@ static void test_suspensions_are_counted(void **state)
     assert_non_null(strstr(output, "_suspension_seconds{scope=\"demo\",name=\"n1\"} 3.500\n"));
 }
 
-static void test_the_forecast_is_shown(void **state)
+TEST(test_the_forecast_is_shown)
 {
-    (void)state;
     api_node_init(&node);
     node.view.forecast.state = FORECAST_RISK;
     node.view.forecast.bytes_at_risk = 700;
@@ -307,13 +297,12 @@ static void test_the_forecast_is_shown(void **state)
     assert_non_null(strstr(print_node(), "failover_possible{scope=\"demo\",name=\"n1\"} 0\n"));
 }
 
-static void test_each_logical_slot_has_its_samples(void **state)
+TEST(test_each_logical_slot_has_its_samples)
 {
     static struct slot_figures slots = {
         .count = 2, .items = {{"orders", true, 100, 300}, {"nightly", false, 0, 56}}
     };
 
-    (void)state;
     api_node_init(&node);
     assert_null(strstr(print_node(), "pgbaton_slot_lag_bytes"));
     node.raft.slots = &slots;
@@ -322,23 +311,4 @@ static void test_each_logical_slot_has_its_samples(void **state)
     assert_non_null(
         strstr(output, "slot_retained_bytes{scope=\"demo\",name=\"n1\",slot=\"nightly\"} 56\n"));
     assert_non_null(strstr(output, "slot_active{scope=\"demo\",name=\"n1\",slot=\"orders\"} 1\n"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_samples_of_three_nodes_in_their_order),
-        cmocka_unit_test(test_each_sample_is_explained),
-        cmocka_unit_test(test_the_forecast_is_shown),
-        cmocka_unit_test(test_suspensions_are_counted),
-        cmocka_unit_test(test_each_other_member_is_heard_or_not),
-        cmocka_unit_test(test_the_numbers_of_the_state_are_explained),
-        cmocka_unit_test(test_a_postgresql_that_does_not_answer_is_unknown),
-        cmocka_unit_test(test_flags_follow_what_they_stand_for),
-        cmocka_unit_test(test_each_logical_slot_has_its_samples),
-        cmocka_unit_test(test_labels_are_escaped),
-        cmocka_unit_test(test_rings_have_the_guards_numbers),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,13 +9,13 @@ static char memory[16384];
 static struct tree tree;
 static struct node *body;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     tree_init(&tree, memory, sizeof memory);
     body = tree_map(&tree);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static void put_text(const char *key, const char *value)
 {
@@ -27,12 +27,11 @@ static void put(const char *key, enum node_kind kind, const char *value)
     tree_put(&tree, body, key, tree_scalar(&tree, kind, value));
 }
 
-static void test_a_switchover_names_who_and_whom_and_when(void **state)
+TEST(test_a_switchover_names_who_and_whom_and_when)
 {
     struct request_change change;
     struct request_refusal refusal;
 
-    (void)state;
     put_text("leader", "n1");
     put_text("candidate", "n2");
     put_text("scheduled_at", "2026-08-01T03:00:00+00:00");
@@ -44,12 +43,11 @@ static void test_a_switchover_names_who_and_whom_and_when(void **state)
     assert_true(change.scheduled_wall_ms == UINT64_C(1785553200000));
 }
 
-static void test_what_is_not_said_is_not_there(void **state)
+TEST(test_what_is_not_said_is_not_there)
 {
     struct request_change change;
     struct request_refusal refusal;
 
-    (void)state;
     put_text("leader", "");
     put("candidate", NODE_NULL, "");
     put_text("scheduled_at", "");
@@ -60,24 +58,22 @@ static void test_what_is_not_said_is_not_there(void **state)
     assert_int_equal(change.scheduled_wall_ms, 0);
 }
 
-static void test_a_list_is_no_candidate(void **state)
+TEST(test_a_list_is_no_candidate)
 {
     struct request_change change;
     struct request_refusal refusal;
 
-    (void)state;
     put_text("leader", "n1");
     tree_put(&tree, body, "candidate", tree_list(&tree));
     assert_false(request_change_read(body, CLUSTER_REQUEST_SWITCHOVER, &change, &refusal));
     assert_int_equal(refusal.code, 400);
 }
 
-static void test_the_candidate_may_be_called_member(void **state)
+TEST(test_the_candidate_may_be_called_member)
 {
     struct request_change change;
     struct request_refusal refusal;
 
-    (void)state;
     put_text("member", "n3");
     assert_true(request_change_read(body, CLUSTER_REQUEST_FAILOVER, &change, &refusal));
     assert_string_equal(change.candidate, "n3");
@@ -86,24 +82,22 @@ static void test_the_candidate_may_be_called_member(void **state)
     assert_string_equal(change.candidate, "n2");
 }
 
-static void test_a_failover_that_names_the_leader_is_a_switchover(void **state)
+TEST(test_a_failover_that_names_the_leader_is_a_switchover)
 {
     struct request_change change;
     struct request_refusal refusal;
 
-    (void)state;
     put_text("candidate", "n2");
     put_text("leader", "n1");
     assert_true(request_change_read(body, CLUSTER_REQUEST_FAILOVER, &change, &refusal));
     assert_int_equal(change.kind, CLUSTER_REQUEST_SWITCHOVER);
 }
 
-static void test_a_time_without_zone_is_400_and_no_time_is_422(void **state)
+TEST(test_a_time_without_zone_is_400_and_no_time_is_422)
 {
     struct request_change change;
     struct request_refusal refusal;
 
-    (void)state;
     put_text("leader", "n1");
     put_text("scheduled_at", "2026-08-01T03:00:00");
     assert_false(request_change_read(body, CLUSTER_REQUEST_SWITCHOVER, &change, &refusal));
@@ -113,12 +107,11 @@ static void test_a_time_without_zone_is_400_and_no_time_is_422(void **state)
     assert_int_equal(refusal.code, 422);
 }
 
-static void test_a_restart_without_a_body_is_for_everybody(void **state)
+TEST(test_a_restart_without_a_body_is_for_everybody)
 {
     struct ha_restart restart;
     struct request_refusal refusal;
 
-    (void)state;
     for (int round = 0; round < 2; round++) {
         assert_true(request_restart_read(round == 0 ? NULL : body, &restart, &refusal));
         assert_false(restart.pending_only);
@@ -128,7 +121,7 @@ static void test_a_restart_without_a_body_is_for_everybody(void **state)
     }
 }
 
-static void test_fields_of_a_restart_are_checked(void **state)
+TEST(test_fields_of_a_restart_are_checked)
 {
     static const struct {
         const char *key;
@@ -167,30 +160,28 @@ static void test_fields_of_a_restart_are_checked(void **state)
         struct ha_restart restart;
         struct request_refusal refusal = {.code = 0};
 
-        (void)set_up(state);
+        set_up();
         put_text(cases[i].key, cases[i].value);
         assert_int_equal(request_restart_read(body, &restart, &refusal), cases[i].want == 0);
         assert_int_equal(refusal.code, cases[i].want);
     }
 }
 
-static void test_a_timeout_has_units(void **state)
+TEST(test_a_timeout_has_units)
 {
     struct ha_restart restart;
     struct request_refusal refusal;
 
-    (void)state;
     put_text("timeout", "2min");
     assert_true(request_restart_read(body, &restart, &refusal));
     assert_int_equal(restart.timeout_ms, 120000);
 }
 
-static void test_filters_of_a_restart(void **state)
+TEST(test_filters_of_a_restart)
 {
     struct ha_restart restart;
     struct request_refusal refusal;
 
-    (void)state;
     put_text("role", "master");
     put_text("postgres_version", "9.6.4");
     put_text("restart_pending", "false"); /* That it is there counts. */
@@ -206,7 +197,7 @@ static void test_filters_of_a_restart(void **state)
     assert_int_equal(restart.at_wall_ms, 60000);
 }
 
-static void test_a_reinitialization_may_be_forced(void **state)
+TEST(test_a_reinitialization_may_be_forced)
 {
     static const struct {
         const char *key;
@@ -226,7 +217,7 @@ static void test_a_reinitialization_may_be_forced(void **state)
     assert_true(request_reinit_read(NULL, &local, &refusal));
     assert_false(local.force || local.from_leader);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        (void)set_up(state);
+        set_up();
         put(cases[i].key, NODE_BOOL, cases[i].value);
         assert_true(request_reinit_read(body, &local, &refusal));
         assert_int_equal(local.force, cases[i].force);
@@ -235,25 +226,4 @@ static void test_a_reinitialization_may_be_forced(void **state)
     put_text("force", "maybe");
     assert_false(request_reinit_read(body, &local, &refusal));
     assert_int_equal(refusal.code, 400);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_switchover_names_who_and_whom_and_when),
-        TEST(test_what_is_not_said_is_not_there),
-        TEST(test_a_list_is_no_candidate),
-        TEST(test_the_candidate_may_be_called_member),
-        TEST(test_a_failover_that_names_the_leader_is_a_switchover),
-        TEST(test_a_time_without_zone_is_400_and_no_time_is_422),
-        TEST(test_a_restart_without_a_body_is_for_everybody),
-        TEST(test_fields_of_a_restart_are_checked),
-        TEST(test_a_timeout_has_units),
-        TEST(test_filters_of_a_restart),
-        TEST(test_a_reinitialization_may_be_forced),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

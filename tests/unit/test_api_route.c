@@ -2,7 +2,7 @@
 
 #include "api/route.h"
 
-static void test_method_and_first_segment_decide(void **state)
+TEST(test_method_and_first_segment_decide)
 {
     static const struct {
         const char *method;
@@ -51,7 +51,6 @@ static void test_method_and_first_segment_decide(void **state)
         {"OPTIONS", "/liveness",      ROUTE_HEALTH           },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct route *route = route_find(cases[i].method, cases[i].path);
 
@@ -61,7 +60,7 @@ static void test_method_and_first_segment_decide(void **state)
     }
 }
 
-static void test_what_changes_something_is_not_safe(void **state)
+TEST(test_what_changes_something_is_not_safe)
 {
     static const char *const changes[][2] = {
         {"PATCH",  "/config"      },
@@ -77,7 +76,6 @@ static void test_what_changes_something_is_not_safe(void **state)
         {"POST",   "/recover"     },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
         assert_false(route_find(changes[i][0], changes[i][1])->safe);
     }
@@ -85,24 +83,12 @@ static void test_what_changes_something_is_not_safe(void **state)
     assert_true(route_find("HEAD", "/config")->safe);
 }
 
-static void test_the_rest_of_a_path_is_what_follows_the_first_segment(void **state)
+TEST(test_the_rest_of_a_path_is_what_follows_the_first_segment)
 {
-    (void)state;
     assert_string_equal(route_rest("/members/n1"), "n1");
     assert_string_equal(route_rest("/members/a/b"), "a/b");
     assert_string_equal(route_rest("/members/"), "");
     assert_string_equal(route_rest("/members"), "");
     assert_string_equal(route_rest(""), "");
     assert_string_equal(route_rest("members/n1"), "");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_method_and_first_segment_decide),
-        cmocka_unit_test(test_what_changes_something_is_not_safe),
-        cmocka_unit_test(test_the_rest_of_a_path_is_what_follows_the_first_segment),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,9 +34,8 @@ static struct pg_position file(uint32_t timeline, uint64_t segment)
 }
 
 /* The primary of timeline 2, with auto_backup. */
-static int reset(void **state)
+static void reset(void)
 {
-    (void)state;
     memset(&archive, 0, sizeof archive);
     facts = (struct archive_facts){
         .data_dir_id = 7,
@@ -55,8 +54,9 @@ static int reset(void **state)
     stored = (struct archive_note){.oldest = file(2, 40)};
     told = (struct archive_topic){.count = 0};
     now_ms = 1000000;
-    return 0;
 }
+
+AROUND_EACH_TEST(reset, NULL);
 
 /* --- The runner. --- */
 
@@ -159,9 +159,8 @@ static void begin_action(enum pg_action_kind kind, bool is_switchover)
 
 /* --- The backlog. --- */
 
-static void test_a_short_backlog_goes_to_the_archiver_and_a_long_one_to_the_daemon(void **state)
+TEST(test_a_short_backlog_goes_to_the_archiver_and_a_long_one_to_the_daemon)
 {
-    (void)state;
     stored.oldest = file(1, 23);
     live(1);
     find(file(1, 23), ARCHIVE_IS_THERE);
@@ -176,9 +175,8 @@ static void test_a_short_backlog_goes_to_the_archiver_and_a_long_one_to_the_daem
     assert_int_equal(update.note.oldest.timeline, 2);
 }
 
-static void test_older_segments_keep_waiting_only_for_the_own_command(void **state)
+TEST(test_older_segments_keep_waiting_only_for_the_own_command)
 {
-    (void)state;
     stored.oldest = file(1, 30);
     live(1);
     assert_true(archive.running[BACKLOG].marks_older && archive.running[BACKLOG].spares_waiting);
@@ -188,9 +186,8 @@ static void test_older_segments_keep_waiting_only_for_the_own_command(void **sta
     assert_true(archive.running[BACKLOG].marks_older && !archive.running[BACKLOG].spares_waiting);
 }
 
-static void test_a_refusal_counts_only_if_the_archiver_has_succeeded_since(void **state)
+TEST(test_a_refusal_counts_only_if_the_archiver_has_succeeded_since)
 {
-    (void)state;
     stored.oldest = file(1, 30);
     archiver.command = ARCHIVE_COMMAND_USERS;
     archiver.archived_count = 5;
@@ -211,9 +208,8 @@ static void test_a_refusal_counts_only_if_the_archiver_has_succeeded_since(void 
     assert_string_equal(archive_gap(&archive), "00000001000000000000001E");
 }
 
-static void test_an_empty_command_keeps_the_note_and_no_archiving_drops_it(void **state)
+TEST(test_an_empty_command_keeps_the_note_and_no_archiving_drops_it)
 {
-    (void)state;
     stored.oldest = file(1, 30);
     archiver.command = ARCHIVE_COMMAND_EMPTY;
     live(1);
@@ -225,9 +221,8 @@ static void test_an_empty_command_keeps_the_note_and_no_archiving_drops_it(void 
     assert_int_equal(update.note.oldest.timeline, 0);
 }
 
-static void test_only_a_partial_segment_is_taken_off_the_list_when_it_fails(void **state)
+TEST(test_only_a_partial_segment_is_taken_off_the_list_when_it_fails)
 {
-    (void)state;
     archiver.fails = archiver.failed_waits = archiver.failed_just_now = true;
     text_copy_cut(archiver.failed, sizeof archiver.failed, GAP);
     live(1);
@@ -239,9 +234,8 @@ static void test_only_a_partial_segment_is_taken_off_the_list_when_it_fails(void
     assert_string_equal(archive.running[ARCHIVE_LANE_PARTIAL].name, GAP ".partial");
 }
 
-static void test_a_failure_is_no_finding_once_nothing_waits(void **state)
+TEST(test_a_failure_is_no_finding_once_nothing_waits)
 {
-    (void)state;
     archiver.fails = archiver.failed_waits = true;
     live(1);
     assert_true(tells(FINDING_ARCHIVE_FAILS));
@@ -250,9 +244,8 @@ static void test_a_failure_is_no_finding_once_nothing_waits(void **state)
     assert_int_equal(told.count, 0);
 }
 
-static void test_a_gap_outlasts_the_daemon_and_a_demotion_until_a_later_backup(void **state)
+TEST(test_a_gap_outlasts_the_daemon_and_a_demotion_until_a_later_backup)
 {
-    (void)state;
     stored.oldest = file(1, 30);
     live(1);
     find(file(1, 30), ARCHIVE_IS_REMOVED);
@@ -284,9 +277,8 @@ static void be_former_primary(void)
     archiver.oldest_waiting = archiver.newest_waiting = file(2, 40);
 }
 
-static void test_a_former_primary_sends_a_segment_once_its_successor_has_passed_it(void **state)
+TEST(test_a_former_primary_sends_a_segment_once_its_successor_has_passed_it)
 {
-    (void)state;
     be_former_primary();
     facts.follows = true;
     hear(file(2, 40), true);
@@ -301,9 +293,8 @@ static void test_a_former_primary_sends_a_segment_once_its_successor_has_passed_
     assert_true(tells(FINDING_OLD_WAL_REFUSED));
 }
 
-static void test_a_promotion_keeps_waiting_segments_only_for_the_own_command(void **state)
+TEST(test_a_promotion_keeps_waiting_segments_only_for_the_own_command)
 {
-    (void)state;
     be_former_primary();
     live(1);
     feed(ARCHIVE_PROMOTING);
@@ -314,9 +305,8 @@ static void test_a_promotion_keeps_waiting_segments_only_for_the_own_command(voi
     assert_int_equal(update.drops, ARCHIVE_DROPS_ALL);
 }
 
-static void test_a_promotion_before_the_first_look_keeps_them_with_auto_backup(void **state)
+TEST(test_a_promotion_before_the_first_look_keeps_them_with_auto_backup)
 {
-    (void)state;
     be_former_primary();
     feed(ARCHIVE_TICK);
     keep_note();
@@ -324,9 +314,8 @@ static void test_a_promotion_before_the_first_look_keeps_them_with_auto_backup(v
     assert_int_equal(update.drops, ARCHIVE_DROPS_HISTORIES);
 }
 
-static void test_a_refusal_does_not_outlast_a_time_as_the_primary(void **state)
+TEST(test_a_refusal_does_not_outlast_a_time_as_the_primary)
 {
-    (void)state;
     be_former_primary();
     facts.follows = true;
     hear(file(3, 41), true);
@@ -338,9 +327,8 @@ static void test_a_refusal_does_not_outlast_a_time_as_the_primary(void **state)
     assert_int_equal(told.count, 0);
 }
 
-static void test_old_wal_is_called_unarchived_only_if_the_primary_takes_no_backlog(void **state)
+TEST(test_old_wal_is_called_unarchived_only_if_the_primary_takes_no_backlog)
 {
-    (void)state;
     be_former_primary();
     live(1);
     assert_true(tells(FINDING_OLD_WAL_WAITS));
@@ -356,9 +344,8 @@ static void test_old_wal_is_called_unarchived_only_if_the_primary_takes_no_backl
     assert_true(tells(FINDING_OLD_WAL_UNARCHIVED));
 }
 
-static void test_marks_that_a_successor_has_passed_are_no_finding(void **state)
+TEST(test_marks_that_a_successor_has_passed_are_no_finding)
 {
-    (void)state;
     be_former_primary();
     stored.oldest = file(3, 41);
     live(1);
@@ -379,9 +366,8 @@ static enum archive_verdict drain(bool is_switchover)
     return update.verdict;
 }
 
-static void test_the_drain_waits_while_the_queue_shrinks(void **state)
+TEST(test_the_drain_waits_while_the_queue_shrinks)
 {
-    (void)state;
     live(1);
     archiver.waiting_count = 20;
     assert_int_equal(drain(true), ARCHIVE_NO_VERDICT);
@@ -397,9 +383,8 @@ static void test_the_drain_waits_while_the_queue_shrinks(void **state)
     assert_int_equal(archiver.waiting_count, 2);
 }
 
-static void test_only_a_switchover_that_loses_wal_is_refused(void **state)
+TEST(test_only_a_switchover_that_loses_wal_is_refused)
 {
-    (void)state;
     live(1);
     archiver.fails = true;
     archiver.waiting_count = 7;
@@ -409,9 +394,8 @@ static void test_only_a_switchover_that_loses_wal_is_refused(void **state)
     assert_int_equal(drain(false), ARCHIVE_GO_ON);
 }
 
-static void test_a_switchover_goes_on_between_given_up_wal_and_the_next_backup(void **state)
+TEST(test_a_switchover_goes_on_between_given_up_wal_and_the_next_backup)
 {
-    (void)state;
     text_copy_cut(stored.gap, sizeof stored.gap, GAP);
     live(1);
     archiver.fails = true;
@@ -424,9 +408,8 @@ static void test_a_switchover_goes_on_between_given_up_wal_and_the_next_backup(v
     assert_int_equal(drain(true), ARCHIVE_REFUSE);
 }
 
-static void test_a_gap_that_is_only_suspected_excuses_no_loss(void **state)
+TEST(test_a_gap_that_is_only_suspected_excuses_no_loss)
 {
-    (void)state;
     text_copy_cut(stored.gap, sizeof stored.gap, "000000010000000000000010");
     live(1);
     archiver.fails = true;
@@ -434,9 +417,8 @@ static void test_a_gap_that_is_only_suspected_excuses_no_loss(void **state)
     assert_int_equal(drain(true), ARCHIVE_REFUSE);
 }
 
-static void test_an_answer_for_a_cancelled_action_decides_nothing(void **state)
+TEST(test_an_answer_for_a_cancelled_action_decides_nothing)
 {
-    (void)state;
     live(1);
     begin_action(PG_ACTION_PREPARE_STOP, true);
     feed(ARCHIVE_DRAIN);
@@ -448,9 +430,8 @@ static void test_an_answer_for_a_cancelled_action_decides_nothing(void **state)
     assert_int_equal(runs(PAUSE), ARCHIVE_PAUSE_ARCHIVER);
 }
 
-static void test_a_pause_awaits_the_running_call_and_ends_if_no_stop_follows(void **state)
+TEST(test_a_pause_awaits_the_running_call_and_ends_if_no_stop_follows)
 {
-    (void)state;
     live(1);
     begin_action(PG_ACTION_PREPARE_STOP, true);
     feed(ARCHIVE_PAUSE);
@@ -471,9 +452,8 @@ static void test_a_pause_awaits_the_running_call_and_ends_if_no_stop_follows(voi
     assert_int_equal(runs(PAUSE), ARCHIVE_RESUME_ARCHIVER);
 }
 
-static void test_there_is_no_pause_if_the_replicas_may_not_keep_the_rest(void **state)
+TEST(test_there_is_no_pause_if_the_replicas_may_not_keep_the_rest)
 {
-    (void)state;
     live(1);
     archiver.waiting_count = 4;
     begin_action(PG_ACTION_PREPARE_STOP, true);
@@ -499,9 +479,8 @@ static void stop_last_node(enum archive_outcome service)
     end(LAST, ARCHIVE_FIND_WAITING, (struct archive_result){.file = file(2, 40)});
 }
 
-static void test_the_last_node_archives_until_a_second_signal(void **state)
+TEST(test_the_last_node_archives_until_a_second_signal)
 {
-    (void)state;
     facts.is_in_haste = true; /* It has only just started. */
     live(1);
     stop_last_node(ARCHIVE_FAILED);
@@ -512,9 +491,8 @@ static void test_the_last_node_archives_until_a_second_signal(void **state)
     assert_int_equal(update.kills_ms[LAST], ARCHIVE_AT_ONCE);
 }
 
-static void test_it_does_not_call_an_archive_that_has_hung(void **state)
+TEST(test_it_does_not_call_an_archive_that_has_hung)
 {
-    (void)state;
     facts.call_id = 1;
     live(1);
     live(30);
@@ -524,9 +502,8 @@ static void test_it_does_not_call_an_archive_that_has_hung(void **state)
     assert_int_equal(runs(LAST), ARCHIVE_NOTHING);
 }
 
-static void test_a_success_makes_up_for_a_call_that_has_hung(void **state)
+TEST(test_a_success_makes_up_for_a_call_that_has_hung)
 {
-    (void)state;
     facts.call_id = 1;
     live(1);
     live(30);
@@ -537,9 +514,8 @@ static void test_a_success_makes_up_for_a_call_that_has_hung(void **state)
     assert_int_equal(runs(LAST), ARCHIVE_PUSH);
 }
 
-static void test_a_node_that_comes_back_archives_then_even_without_a_primary(void **state)
+TEST(test_a_node_that_comes_back_archives_then_even_without_a_primary)
 {
-    (void)state;
     live(1);
     stop_last_node(ARCHIVE_DONE);
     keep_note();
@@ -560,57 +536,11 @@ static void test_a_node_that_comes_back_archives_then_even_without_a_primary(voi
     assert_false(stored.owes_last_wal);
 }
 
-static void test_a_debt_that_cannot_be_stored_is_paid_at_once(void **state)
+TEST(test_a_debt_that_cannot_be_stored_is_paid_at_once)
 {
-    (void)state;
     live(1);
     stop_last_node(ARCHIVE_DONE);
     refuse(NOTE, ARCHIVE_WRITE_NOTE);
     end(LAST, ARCHIVE_FIND_WAITING, (struct archive_result){.file = file(2, 40)});
     assert_int_equal(runs(LAST), ARCHIVE_PUSH);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(
-            test_a_short_backlog_goes_to_the_archiver_and_a_long_one_to_the_daemon, reset),
-        cmocka_unit_test_setup(test_older_segments_keep_waiting_only_for_the_own_command, reset),
-        cmocka_unit_test_setup(
-            test_a_refusal_counts_only_if_the_archiver_has_succeeded_since, reset),
-        cmocka_unit_test_setup(
-            test_an_empty_command_keeps_the_note_and_no_archiving_drops_it, reset),
-        cmocka_unit_test_setup(
-            test_only_a_partial_segment_is_taken_off_the_list_when_it_fails, reset),
-        cmocka_unit_test_setup(
-            test_a_gap_outlasts_the_daemon_and_a_demotion_until_a_later_backup, reset),
-        cmocka_unit_test_setup(
-            test_a_former_primary_sends_a_segment_once_its_successor_has_passed_it, reset),
-        cmocka_unit_test_setup(
-            test_a_promotion_keeps_waiting_segments_only_for_the_own_command, reset),
-        cmocka_unit_test_setup(
-            test_old_wal_is_called_unarchived_only_if_the_primary_takes_no_backlog, reset),
-        cmocka_unit_test_setup(test_a_failure_is_no_finding_once_nothing_waits, reset),
-        cmocka_unit_test_setup(
-            test_a_promotion_before_the_first_look_keeps_them_with_auto_backup, reset),
-        cmocka_unit_test_setup(test_a_refusal_does_not_outlast_a_time_as_the_primary, reset),
-        cmocka_unit_test_setup(test_marks_that_a_successor_has_passed_are_no_finding, reset),
-        cmocka_unit_test_setup(test_the_drain_waits_while_the_queue_shrinks, reset),
-        cmocka_unit_test_setup(test_only_a_switchover_that_loses_wal_is_refused, reset),
-        cmocka_unit_test_setup(
-            test_a_switchover_goes_on_between_given_up_wal_and_the_next_backup, reset),
-        cmocka_unit_test_setup(test_a_gap_that_is_only_suspected_excuses_no_loss, reset),
-        cmocka_unit_test_setup(test_an_answer_for_a_cancelled_action_decides_nothing, reset),
-        cmocka_unit_test_setup(
-            test_a_pause_awaits_the_running_call_and_ends_if_no_stop_follows, reset),
-        cmocka_unit_test_setup(test_there_is_no_pause_if_the_replicas_may_not_keep_the_rest, reset),
-        cmocka_unit_test_setup(test_the_last_node_archives_until_a_second_signal, reset),
-        cmocka_unit_test_setup(test_it_does_not_call_an_archive_that_has_hung, reset),
-        cmocka_unit_test_setup(test_a_success_makes_up_for_a_call_that_has_hung, reset),
-        cmocka_unit_test_setup(
-            test_a_node_that_comes_back_archives_then_even_without_a_primary, reset),
-        cmocka_unit_test_setup(test_a_debt_that_cannot_be_stored_is_paid_at_once, reset),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -229,9 +229,8 @@ static void assert_told(enum finding_code code, const char *argument)
 }
 
 /* 3 GB of 20 are free. */
-static int reset(void **state)
+static void reset(void)
 {
-    (void)state;
     memset(&node, 0, sizeof node);
     node.facts = (struct archive_facts){
         .shape.segment_bytes = SEGMENT,
@@ -246,8 +245,9 @@ static int reset(void **state)
     node.table_bytes = 17 * GB;
     node.checkpoint_seconds = 2;
     node.users_slot_lsn = node.down_slot_lsn = NO_SLOT;
-    return 0;
 }
+
+AROUND_EACH_TEST(reset, NULL);
 
 static void lose_a_member(void)
 {
@@ -258,10 +258,10 @@ static void lose_a_member(void)
 
 /* --- A sound archive --- */
 
-static void test_an_import_that_outruns_the_archiver_leaves_no_gap(void **state)
+TEST(test_an_import_that_outruns_the_archiver_leaves_no_gap)
 {
     for (uint32_t seconds = 2; seconds <= 15; seconds++) {
-        assert_int_equal(reset(state), 0);
+        reset();
         node.wal_per_second = node.table_per_second = 550 * MB / seconds;
         node.archived_per_second = 8 * MB;
         live(seconds);
@@ -274,11 +274,11 @@ static void test_an_import_that_outruns_the_archiver_leaves_no_gap(void **state)
     }
 }
 
-static void test_a_writer_that_never_stops_crashes_nothing_and_is_warned_first(void **state)
+TEST(test_a_writer_that_never_stops_crashes_nothing_and_is_warned_first)
 {
     for (uint64_t speed = 16 * MB; speed <= 128 * MB; speed *= 2) {
         for (uint64_t seconds = 1; seconds * speed <= GB; seconds *= 2) {
-            assert_int_equal(reset(state), 0);
+            reset();
             node.wal_per_second = speed;
             node.archived_per_second = speed / 4;
             node.checkpoint_seconds = seconds;
@@ -290,9 +290,8 @@ static void test_a_writer_that_never_stops_crashes_nothing_and_is_warned_first(v
     }
 }
 
-static void test_a_checkpoint_that_frees_enough_spares_the_gap(void **state)
+TEST(test_a_checkpoint_that_frees_enough_spares_the_gap)
 {
-    (void)state;
     node.wal_per_second = 64 * MB;
     node.archived_per_second = 60 * MB;
     live(400);
@@ -302,9 +301,8 @@ static void test_a_checkpoint_that_frees_enough_spares_the_gap(void **state)
 
 /* --- An archive that stands still --- */
 
-static void test_a_slow_backlog_uses_nearly_all_of_a_large_disk(void **state)
+TEST(test_a_slow_backlog_uses_nearly_all_of_a_large_disk)
 {
-    (void)state;
     node.total_bytes = 1000 * GB;
     node.table_bytes = 990 * GB;
     node.wal_per_second = 16 * MB;
@@ -312,18 +310,16 @@ static void test_a_slow_backlog_uses_nearly_all_of_a_large_disk(void **state)
     assert_in_range(node.gap_room_bytes, 2 * GB - 32 * MB, 2 * GB);
 }
 
-static void test_a_quick_backlog_leaves_room_for_a_minute(void **state)
+TEST(test_a_quick_backlog_leaves_room_for_a_minute)
 {
-    (void)state;
     node.total_bytes = 100 * GB;
     node.wal_per_second = 256 * MB;
     live(300);
     assert_in_range(node.gap_room_bytes, 14 * GB, 15 * GB);
 }
 
-static void test_no_batch_loses_wal_while_a_third_of_the_disk_is_free(void **state)
+TEST(test_no_batch_loses_wal_while_a_third_of_the_disk_is_free)
 {
-    (void)state;
     node.total_bytes = 12 * GB;
     node.table_bytes = 0;
     node.wal_per_second = 256 * MB;
@@ -331,9 +327,8 @@ static void test_no_batch_loses_wal_while_a_third_of_the_disk_is_free(void **sta
     assert_in_range(node.gap_room_bytes, 3 * GB, 4 * GB);
 }
 
-static void test_a_slot_that_keeps_the_wal_is_named(void **state)
+TEST(test_a_slot_that_keeps_the_wal_is_named)
 {
-    (void)state;
     lose_a_member();
     node.users_slot_lsn = node.facts.position.lsn + MB;
     live(1000);
@@ -341,19 +336,18 @@ static void test_a_slot_that_keeps_the_wal_is_named(void **state)
     assert_int_equal(node.gap_room_bytes + node.move_room_bytes, 0);
 }
 
-static void test_only_whole_segments_before_a_slot_are_given_up(void **state)
+TEST(test_only_whole_segments_before_a_slot_are_given_up)
 {
-    (void)state;
     node.users_slot_lsn = GB + 520 * MB;
     node.wal_per_second = 16 * MB;
     live(1000);
     assert_string_equal(archive_gap(&node.archive), "00000001000000000000005F");
 }
 
-static void test_nothing_is_given_up_without_the_key_or_in_a_pause(void **state)
+TEST(test_nothing_is_given_up_without_the_key_or_in_a_pause)
 {
     for (int is_paused = 0; is_paused <= 1; is_paused++) {
-        assert_int_equal(reset(state), 0);
+        reset();
         node.facts.allows_gap = node.facts.is_paused = is_paused;
         node.wal_per_second = 16 * MB;
         live(1000);
@@ -362,9 +356,8 @@ static void test_nothing_is_given_up_without_the_key_or_in_a_pause(void **state)
     }
 }
 
-static void test_a_disk_that_tables_have_filled_gets_no_gap_for_a_few_segments(void **state)
+TEST(test_a_disk_that_tables_have_filled_gets_no_gap_for_a_few_segments)
 {
-    (void)state;
     node.table_bytes = 18 * GB + 512 * MB;
     node.wal_per_second = MB;
     live(200);
@@ -373,9 +366,8 @@ static void test_a_disk_that_tables_have_filled_gets_no_gap_for_a_few_segments(v
 
 /* --- A member that is down --- */
 
-static void test_the_slot_of_a_member_that_is_down_goes_at_the_last_moment(void **state)
+TEST(test_the_slot_of_a_member_that_is_down_goes_at_the_last_moment)
 {
-    (void)state;
     lose_a_member();
     live(120);
     assert_told(FINDING_DOWN_MEMBER_KEEPS_WAL, "n3");
@@ -385,9 +377,8 @@ static void test_the_slot_of_a_member_that_is_down_goes_at_the_last_moment(void 
     assert_in_range(node.move_room_bytes, 256 * MB, 400 * MB);
 }
 
-static void test_that_slot_goes_on_a_primary_that_begins_without_room(void **state)
+TEST(test_that_slot_goes_on_a_primary_that_begins_without_room)
 {
-    (void)state;
     lose_a_member();
     node.facts.allows_gap = false;
     live(60);
@@ -399,9 +390,8 @@ static void test_that_slot_goes_on_a_primary_that_begins_without_room(void **sta
     assert_int_equal(node.move_room_bytes, 1);
 }
 
-static void test_that_slot_costs_a_sound_archive_nothing(void **state)
+TEST(test_that_slot_costs_a_sound_archive_nothing)
 {
-    (void)state;
     lose_a_member();
     node.archived_per_second = 15 * MB;
     live(400);
@@ -410,9 +400,8 @@ static void test_that_slot_costs_a_sound_archive_nothing(void **state)
     assert_string_equal(archive_gap(&node.archive), "");
 }
 
-static void test_that_slot_stays_without_the_key(void **state)
+TEST(test_that_slot_stays_without_the_key)
 {
-    (void)state;
     lose_a_member();
     node.facts.allows_gap = false;
     live(1000);
@@ -428,9 +417,8 @@ static void fill_a_member(void)
     node.facts.misses_member = node.facts.has_auto_backup = node.facts.allows_gap = false;
 }
 
-static void test_the_slot_of_a_full_member_goes_even_without_backups(void **state)
+TEST(test_the_slot_of_a_full_member_goes_even_without_backups)
 {
-    (void)state;
     fill_a_member();
     live(120);
     assert_told(FINDING_DOWN_MEMBER_KEEPS_WAL, "n3");
@@ -440,9 +428,8 @@ static void test_the_slot_of_a_full_member_goes_even_without_backups(void **stat
     assert_in_range(node.move_room_bytes, 256 * MB, 400 * MB);
 }
 
-static void test_a_slot_that_was_given_up_is_not_blamed_for_what_tables_take(void **state)
+TEST(test_a_slot_that_was_given_up_is_not_blamed_for_what_tables_take)
 {
-    (void)state;
     fill_a_member();
     for (uint32_t i = 0; i < 1000 && node.move_room_bytes == 0; i++) {
         live(1);
@@ -458,13 +445,13 @@ static void test_a_slot_that_was_given_up_is_not_blamed_for_what_tables_take(voi
     assert_int_equal(node.told.count, 0);
 }
 
-static void test_a_full_member_costs_no_wal_in_a_pause_or_of_others(void **state)
+TEST(test_a_full_member_costs_no_wal_in_a_pause_or_of_others)
 {
     fill_a_member();
     node.facts.is_paused = true;
     live(1000);
     assert_int_equal(node.move_room_bytes, 0);
-    (void)reset(state);
+    reset();
     fill_a_member();
     node.facts.misses_member = true; /* The slot is of a member that is only down. */
     node.archived_per_second = 0;
@@ -472,9 +459,8 @@ static void test_a_full_member_costs_no_wal_in_a_pause_or_of_others(void **state
     assert_int_equal(node.move_room_bytes + node.gap_room_bytes, 0);
 }
 
-static void test_that_slot_stays_if_tables_take_the_room(void **state)
+TEST(test_that_slot_stays_if_tables_take_the_room)
 {
-    (void)state;
     lose_a_member();
     node.wal_per_second = MB / 4;
     node.table_per_second = 16 * MB;
@@ -482,9 +468,8 @@ static void test_that_slot_stays_if_tables_take_the_room(void **state)
     assert_int_equal(node.move_room_bytes, 0);
 }
 
-static void test_a_replica_lets_that_slot_go_while_its_restartpoint_has_time(void **state)
+TEST(test_a_replica_lets_that_slot_go_while_its_restartpoint_has_time)
 {
-    (void)state;
     lose_a_member();
     node.facts.is_primary = false;
     live(100);
@@ -494,9 +479,8 @@ static void test_a_replica_lets_that_slot_go_while_its_restartpoint_has_time(voi
 
 /* --- A disk that is full already --- */
 
-static void test_a_full_disk_loses_only_the_oldest_wal_and_only_with_the_key(void **state)
+TEST(test_a_full_disk_loses_only_the_oldest_wal_and_only_with_the_key)
 {
-    (void)state;
     node.facts.allows_gap = false;
     node.wal_per_second = 16 * MB;
     live(1000);
@@ -514,38 +498,4 @@ static void test_a_full_disk_loses_only_the_oldest_wal_and_only_with_the_key(voi
     assert_int_equal(node.told.count, 0);
     assert_int_equal(free_bytes(), 2 * GB);
     assert_string_equal(archive_gap(&node.archive), "0000000100000000000000BF");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_an_import_that_outruns_the_archiver_leaves_no_gap, reset),
-        cmocka_unit_test_setup(
-            test_a_writer_that_never_stops_crashes_nothing_and_is_warned_first, reset),
-        cmocka_unit_test_setup(test_a_checkpoint_that_frees_enough_spares_the_gap, reset),
-        cmocka_unit_test_setup(test_a_slow_backlog_uses_nearly_all_of_a_large_disk, reset),
-        cmocka_unit_test_setup(test_a_quick_backlog_leaves_room_for_a_minute, reset),
-        cmocka_unit_test_setup(test_no_batch_loses_wal_while_a_third_of_the_disk_is_free, reset),
-        cmocka_unit_test_setup(test_a_slot_that_keeps_the_wal_is_named, reset),
-        cmocka_unit_test_setup(test_only_whole_segments_before_a_slot_are_given_up, reset),
-        cmocka_unit_test_setup(test_nothing_is_given_up_without_the_key_or_in_a_pause, reset),
-        cmocka_unit_test_setup(
-            test_a_disk_that_tables_have_filled_gets_no_gap_for_a_few_segments, reset),
-        cmocka_unit_test_setup(
-            test_the_slot_of_a_member_that_is_down_goes_at_the_last_moment, reset),
-        cmocka_unit_test_setup(test_that_slot_goes_on_a_primary_that_begins_without_room, reset),
-        cmocka_unit_test_setup(test_that_slot_costs_a_sound_archive_nothing, reset),
-        cmocka_unit_test_setup(test_that_slot_stays_without_the_key, reset),
-        cmocka_unit_test_setup(test_the_slot_of_a_full_member_goes_even_without_backups, reset),
-        cmocka_unit_test_setup(
-            test_a_slot_that_was_given_up_is_not_blamed_for_what_tables_take, reset),
-        cmocka_unit_test_setup(test_a_full_member_costs_no_wal_in_a_pause_or_of_others, reset),
-        cmocka_unit_test_setup(test_that_slot_stays_if_tables_take_the_room, reset),
-        cmocka_unit_test_setup(
-            test_a_replica_lets_that_slot_go_while_its_restartpoint_has_time, reset),
-        cmocka_unit_test_setup(
-            test_a_full_disk_loses_only_the_oldest_wal_and_only_with_the_key, reset),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

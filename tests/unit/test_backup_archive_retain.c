@@ -65,9 +65,8 @@ static void hear(struct pg_position oldest, const char *gap)
 }
 
 /* A replica without allow_gap. The archive lacks the segment 40. */
-static int reset(void **state)
+static void reset(void)
 {
-    (void)state;
     memset(&archive, 0, sizeof archive);
     facts = (struct archive_facts){
         .data_dir_id = 7,
@@ -82,12 +81,12 @@ static int reset(void **state)
     free_bytes = 50 * GIB;
     now_ms = 1000000;
     hear(file(40), "");
-    return 0;
 }
 
-static void test_a_replica_keeps_twice_the_lag_until_the_archive_catches_up(void **state)
+AROUND_EACH_TEST(reset, NULL);
+
+TEST(test_a_replica_keeps_twice_the_lag_until_the_archive_catches_up)
 {
-    (void)state;
     assert_int_equal(reach(44), 0);
     assert_int_equal(reach(45), 16);
     assert_int_equal(reach(48), 16);
@@ -98,9 +97,8 @@ static void test_a_replica_keeps_twice_the_lag_until_the_archive_catches_up(void
     assert_int_equal(reach(140), 0);
 }
 
-static void test_short_space_ends_it_until_the_archive_has_caught_up(void **state)
+TEST(test_short_space_ends_it_until_the_archive_has_caught_up)
 {
-    (void)state;
     free_bytes = 17 * GIB;
     assert_int_equal(reach(50), 32);
     free_bytes = 15 * GIB;
@@ -112,9 +110,8 @@ static void test_short_space_ends_it_until_the_archive_has_caught_up(void **stat
     assert_int_equal(reach(70), 32);
 }
 
-static void test_a_stopped_node_keeps_it_from_its_next_start_on(void **state)
+TEST(test_a_stopped_node_keeps_it_from_its_next_start_on)
 {
-    (void)state;
     memset(&archive, 0, sizeof archive);
     facts.is_gone = true;
     facts.answers = facts.follows = false;
@@ -125,18 +122,16 @@ static void test_a_stopped_node_keeps_it_from_its_next_start_on(void **state)
 }
 
 /* Its own segments wait for its archiver, and allow_gap must be able to drop them. */
-static void test_a_primary_keeps_only_the_wal_of_earlier_timelines(void **state)
+TEST(test_a_primary_keeps_only_the_wal_of_earlier_timelines)
 {
-    (void)state;
     facts.is_primary = true;
     assert_int_equal(reach(50), 0);
     facts.position.timeline = 3;
     assert_int_equal(reach(50), 32);
 }
 
-static void test_nothing_is_kept_if_nobody_will_archive_it(void **state)
+TEST(test_nothing_is_kept_if_nobody_will_archive_it)
 {
-    (void)state;
     assert_int_equal(reach(50), 32);
     facts.is_standby_cluster = true;
     assert_int_equal(reach(50), 0);
@@ -148,9 +143,8 @@ static void test_nothing_is_kept_if_nobody_will_archive_it(void **state)
     assert_int_equal(kept_segments, 0);
 }
 
-static void test_a_replica_stores_the_gap_of_its_primary_until_that_one_ends_it(void **state)
+TEST(test_a_replica_stores_the_gap_of_its_primary_until_that_one_ends_it)
 {
-    (void)state;
     hear(file(40), GAP);
     (void)reach(40);
     step((struct archive_event){.kind = ARCHIVE_NEWS}); /* The primary is gone. */
@@ -159,19 +153,4 @@ static void test_a_replica_stores_the_gap_of_its_primary_until_that_one_ends_it(
     hear(file(40), "no name");
     (void)reach(40);
     assert_string_equal(stored.gap, "");
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup(name, reset)
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_replica_keeps_twice_the_lag_until_the_archive_catches_up),
-        TEST(test_short_space_ends_it_until_the_archive_has_caught_up),
-        TEST(test_a_stopped_node_keeps_it_from_its_next_start_on),
-        TEST(test_a_primary_keeps_only_the_wal_of_earlier_timelines),
-        TEST(test_nothing_is_kept_if_nobody_will_archive_it),
-        TEST(test_a_replica_stores_the_gap_of_its_primary_until_that_one_ends_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -55,9 +55,8 @@ static uint32_t dropped_at(uint64_t free_bytes)
     return bits;
 }
 
-static void test_a_slot_goes_at_the_last_moment_after_a_warning(void **state)
+TEST(test_a_slot_goes_at_the_last_moment_after_a_warning)
 {
-    (void)state;
     begin();
     add(SLOT_ROOM_MAY_GO, 50 * GB);
     assert_int_equal(dropped_at(40 * GB), 0);
@@ -69,11 +68,10 @@ static void test_a_slot_goes_at_the_last_moment_after_a_warning(void **state)
     assert_int_equal(dropped_at(250 * MB), 1);
 }
 
-static void test_quick_writes_and_a_slow_checkpoint_bring_the_moment_forward(void **state)
+TEST(test_quick_writes_and_a_slow_checkpoint_bring_the_moment_forward)
 {
     uint64_t free_bytes = 20 * GB;
 
-    (void)state;
     begin();
     add(SLOT_ROOM_MAY_GO, 50 * GB);
     scene.checkpoint_ms = 10000;
@@ -84,9 +82,8 @@ static void test_quick_writes_and_a_slow_checkpoint_bring_the_moment_forward(voi
     assert_true(free_bytes < 3 * GB);
 }
 
-static void test_nothing_goes_while_the_space_stays_or_if_it_is_forbidden_or_unknown(void **state)
+TEST(test_nothing_goes_while_the_space_stays_or_if_it_is_forbidden_or_unknown)
 {
-    (void)state;
     begin();
     add(SLOT_ROOM_MAY_GO, 50 * GB);
     judge(100 * MB);
@@ -100,9 +97,8 @@ static void test_nothing_goes_while_the_space_stays_or_if_it_is_forbidden_or_unk
     assert_false(slot_room_judge(&room, &scene).is_due);
 }
 
-static void test_slots_at_about_the_same_position_go_together_and_a_younger_one_stays(void **state)
+TEST(test_slots_at_about_the_same_position_go_together_and_a_younger_one_stays)
 {
-    (void)state;
     begin();
     add(SLOT_ROOM_MAY_GO, 50 * GB);
     add(SLOT_ROOM_MAY_GO, 40 * GB);
@@ -110,9 +106,8 @@ static void test_slots_at_about_the_same_position_go_together_and_a_younger_one_
     assert_int_equal(dropped_at(200 * MB), 1 | 4);
 }
 
-static void test_a_slot_stays_if_something_else_retains_its_wal(void **state)
+TEST(test_a_slot_stays_if_something_else_retains_its_wal)
 {
-    (void)state;
     begin();
     add(SLOT_ROOM_MAY_GO, 50 * GB);
     add(SLOT_ROOM_STAYS, 50 * GB - 100 * MB);
@@ -127,9 +122,8 @@ static void test_a_slot_stays_if_something_else_retains_its_wal(void **state)
     assert_int_equal(dropped_at(200 * MB), 0);
 }
 
-static void test_a_disk_that_tables_fill_costs_no_slot(void **state)
+TEST(test_a_disk_that_tables_fill_costs_no_slot)
 {
-    (void)state;
     begin();
     add(SLOT_ROOM_MAY_GO, 300 * MB);
     assert_int_equal(dropped_at(0), 0);
@@ -142,9 +136,8 @@ static void test_a_disk_that_tables_fill_costs_no_slot(void **state)
     assert_int_equal(dropped_at(100 * MB), 2);
 }
 
-static void test_a_checkpoint_comes_first_if_it_frees_enough(void **state)
+TEST(test_a_checkpoint_comes_first_if_it_frees_enough)
 {
-    (void)state;
     begin();
     add(SLOT_ROOM_MAY_GO, 10 * GB);
     look.spent_bytes = GB;
@@ -152,9 +145,8 @@ static void test_a_checkpoint_comes_first_if_it_frees_enough(void **state)
     assert_true(verdict.wants_checkpoint);
 }
 
-static void test_a_standby_leaves_space_for_a_cycle_and_only_if_that_doubles_it(void **state)
+TEST(test_a_standby_leaves_space_for_a_cycle_and_only_if_that_doubles_it)
 {
-    (void)state;
     begin();
     scene.is_primary = false;
     add(SLOT_ROOM_MAY_GO, 50 * GB);
@@ -165,20 +157,4 @@ static void test_a_standby_leaves_space_for_a_cycle_and_only_if_that_doubles_it(
     add(SLOT_ROOM_MAY_GO, 1200 * MB);
     assert_int_equal(dropped_at(1200 * MB), 0);
     assert_int_equal(dropped_at(1000 * MB), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_slot_goes_at_the_last_moment_after_a_warning),
-        cmocka_unit_test(test_quick_writes_and_a_slow_checkpoint_bring_the_moment_forward),
-        cmocka_unit_test(test_nothing_goes_while_the_space_stays_or_if_it_is_forbidden_or_unknown),
-        cmocka_unit_test(test_slots_at_about_the_same_position_go_together_and_a_younger_one_stays),
-        cmocka_unit_test(test_a_slot_stays_if_something_else_retains_its_wal),
-        cmocka_unit_test(test_a_disk_that_tables_fill_costs_no_slot),
-        cmocka_unit_test(test_a_checkpoint_comes_first_if_it_frees_enough),
-        cmocka_unit_test(test_a_standby_leaves_space_for_a_cycle_and_only_if_that_doubles_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

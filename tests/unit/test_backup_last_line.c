@@ -1,14 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "backup/line.h"
+#include "tests/lib/test.h"
 
 /* A restore has begun timeline 2 in the middle of timeline 1, and its history is lost. */
-static void test_a_backup_by_cron_does_not_hide_where_the_cluster_went_on(void **state)
+TEST(test_a_backup_by_cron_does_not_hide_where_the_cluster_went_on)
 {
     static const struct backups_archive archive = {
         .segment_bytes = 0x1000000,
@@ -32,30 +26,18 @@ static void test_a_backup_by_cron_does_not_hide_where_the_cluster_went_on(void *
         .count = ARRAY_SIZE(items), .items = items, .archive_max = "000000020000000000000009"};
     const struct backups_source source = {.backups = &backups, .archive = &archive};
 
-    (void)state;
     assert_int_equal(line_find_last(&source, UINT32_MAX), 2);
     items[1].cluster = 8;
     assert_int_equal(line_find_last(&source, UINT32_MAX), 1);
 }
 
-static void test_a_restore_is_followed_although_it_left_a_timeline_without_history(void **state)
+TEST(test_a_restore_is_followed_although_it_left_a_timeline_without_history)
 {
     static const struct backups_archive archive = {.history_count = 1, .histories = {3}};
     struct line_seen seen = {.timeline = 2};
 
-    (void)state;
     line_follow(&seen, &archive, 5, "1\t0/4000000\t\n" BACKUPS_RESTORED "3 at 5\n");
     assert_int_equal(seen.timeline, 2);
     line_follow(&seen, &archive, 5, "1\t0/4000000\t\n" BACKUPS_RESTORED "4 at 5\n");
     assert_int_equal(seen.timeline, 5);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_backup_by_cron_does_not_hide_where_the_cluster_went_on),
-        cmocka_unit_test(test_a_restore_is_followed_although_it_left_a_timeline_without_history),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

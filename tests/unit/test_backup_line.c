@@ -1,13 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "backup/line.h"
 #include "backup/plan.h"
 #include "base/attr.h"
+#include "tests/lib/test.h"
 
 #define SECOND UINT64_C(1000)
 
@@ -17,9 +11,8 @@ static const char after_undo[] = "1\t0/5000000\tno recovery target specified\n"
                                  "# pgbaton left timeline 3 at 200000\n"
                                  "# pgbaton left timeline 2 at 100000\n";
 
-static void test_a_time_is_on_the_line_that_served_then(void **state)
+TEST(test_a_time_is_on_the_line_that_served_then)
 {
-    (void)state;
     assert_int_equal(line_at("", 1, 5).timeline, 1);
     assert_int_equal(line_at(after_undo, 4, 50 * SECOND).timeline, 2);
     assert_int_equal(line_at(after_undo, 4, 100 * SECOND).timeline, 2);
@@ -29,12 +22,11 @@ static void test_a_time_is_on_the_line_that_served_then(void **state)
         line_at("# pgbaton left timeline x\n# pgbaton left timeline 2", 4, 0).timeline, 4);
 }
 
-static void test_a_new_history_has_each_comment_once(void **state)
+TEST(test_a_new_history_has_each_comment_once)
 {
     char bytes[512];
     struct text history;
 
-    (void)state;
     text_init(&history, bytes, sizeof bytes);
     text_add(&history, "# pgbaton left timeline 2 at 100000\n3\t0/7000000\tbefore\n");
     line_add_left(&history, after_undo, (struct backups_left){4, 300 * SECOND, 0});
@@ -44,13 +36,12 @@ static void test_a_new_history_has_each_comment_once(void **state)
                "# pgbaton left timeline 3 at 200000\n# pgbaton left timeline 4 at 300000\n");
 }
 
-static void test_the_last_restore_names_its_node(void **state)
+TEST(test_the_last_restore_names_its_node)
 {
     char bytes[512];
     char node[8];
     struct text history;
 
-    (void)state;
     text_init(&history, bytes, sizeof bytes);
     text_add(&history, after_undo);
     assert_int_equal(line_last_kept(bytes, node, sizeof node), 0);
@@ -91,7 +82,7 @@ static const struct backups_item *choose(
     return backups_plan(&source, &target).backup;
 }
 
-static void test_the_backup_is_the_newest_one_of_the_line_before_the_time(void **state)
+TEST(test_the_backup_is_the_newest_one_of_the_line_before_the_time)
 {
     struct backups_item items[] = {
         made(1, 0x1000000, 1),  made(1, 0x2000000, 10),  made(2, 0x6000000, 50),
@@ -100,7 +91,6 @@ static void test_the_backup_is_the_newest_one_of_the_line_before_the_time(void *
     const struct backups backups = {.count = ARRAY_SIZE(items), .items = items};
     struct backups_source line = {.system_id = 7, .major = 15, .present = 4};
 
-    (void)state;
     items[0].system_id = 6; /* From before a major upgrade. */
     assert_ptr_equal(choose(line, &backups, 300 * SECOND), &items[5]);
     assert_ptr_equal(choose(line, &backups, 251 * SECOND - 1), &items[2]);
@@ -110,13 +100,12 @@ static void test_the_backup_is_the_newest_one_of_the_line_before_the_time(void *
     assert_null(choose(line, &backups, 300 * SECOND));
 }
 
-static void test_a_backup_that_is_foreign_or_damaged_is_passed_over(void **state)
+TEST(test_a_backup_that_is_foreign_or_damaged_is_passed_over)
 {
     struct backups_item items[] = {made(1, 10, 1), made(1, 20, 2), made(1, 30, 3)};
     const struct backups backups = {.count = ARRAY_SIZE(items), .items = items};
     struct backups_source line = {.system_id = 7, .major = 15, .present = 1, .cluster = 5};
 
-    (void)state;
     items[0].is_current = items[1].is_current = items[2].is_current = true;
     items[0].cluster = items[2].cluster = 9;
     assert_ptr_equal(choose(line, &backups, UINT64_MAX), &items[2]);
@@ -130,20 +119,19 @@ static void test_a_backup_that_is_foreign_or_damaged_is_passed_over(void **state
     assert_null(choose(line, &backups, UINT64_MAX));
 }
 
-static void test_a_backup_from_before_the_beginning_of_its_timeline_is_foreign(void **state)
+TEST(test_a_backup_from_before_the_beginning_of_its_timeline_is_foreign)
 {
     struct backups_item item = made(2, 0x4000100, 1);
     const struct backups backups = {.count = 1, .items = &item};
     const struct backups_source line = {.system_id = 7, .major = 15, .present = 4};
 
-    (void)state;
     item.start_lsn = 0x4000028;
     assert_null(choose(line, &backups, UINT64_MAX));
 }
 
 #define NAMED "# pgbaton begins timeline 0000000700000001\n"
 
-static void test_without_a_primary_only_the_own_timelines_are_followed(void **state)
+TEST(test_without_a_primary_only_the_own_timelines_are_followed)
 {
     static const struct backups_archive archive = {
         .run_count = 1, .runs = {{.timeline = 1, .end_lsn = 0x5000000}}};
@@ -162,26 +150,10 @@ static void test_without_a_primary_only_the_own_timelines_are_followed(void **st
         {"1\t0/4000000\t\n" BACKUPS_RESTORED "1 at 5\n", {1, 0, 0, true},         2},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct line_seen seen = cases[i].seen;
 
         line_follow(&seen, &archive, 2, cases[i].history);
         assert_int_equal(seen.timeline, cases[i].wanted);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_time_is_on_the_line_that_served_then),
-        cmocka_unit_test(test_a_new_history_has_each_comment_once),
-        cmocka_unit_test(test_the_last_restore_names_its_node),
-        cmocka_unit_test(test_the_backup_is_the_newest_one_of_the_line_before_the_time),
-        cmocka_unit_test(test_a_backup_that_is_foreign_or_damaged_is_passed_over),
-        cmocka_unit_test(test_a_backup_from_before_the_beginning_of_its_timeline_is_foreign),
-        cmocka_unit_test(test_without_a_primary_only_the_own_timelines_are_followed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

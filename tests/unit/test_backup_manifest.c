@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "backup/pgbackrest/manifest.h"
 #include "base/text.h"
+#include "tests/lib/test.h"
 
 #define HEAD  "[backrest]\nbackrest-format=5\n\n[backup:target]\npg_data={\"path\":\"/d\"}\n"
 #define COLD  "pg_tblspc/16384={\"path\":\"/cold\",\"tablespace-id\":\"16384\"}\n"
@@ -51,9 +46,8 @@ static bool is_whole(const char *text)
     return is_whole_part(text, strlen(text));
 }
 
-static void test_a_tablespace_has_its_place_and_another_link_is_none(void **state)
+TEST(test_a_tablespace_has_its_place_and_another_link_is_none)
 {
-    (void)state;
     assert_true(is_whole("WARN: an option is not valid\n" HEAD
                          "pg_data/pg_wal={\"path\":\"/wal\",\"type\":\"link\"}\n"
                          "pg_tblspc/16384={\"path\":\"/a "
@@ -64,9 +58,8 @@ static void test_a_tablespace_has_its_place_and_another_link_is_none(void **stat
     assert_string_equal(manifest.detail.tablespaces, " ");
 }
 
-static void test_a_database_may_have_any_name(void **state)
+TEST(test_a_database_may_have_any_name)
 {
-    (void)state;
     assert_true(is_whole(HEAD "[db]\n"
                               " #y ={\"db-id\":3,\"db-last-system-id\":2}\n"
                               "[db]={\"db-id\":4}\n"
@@ -76,9 +69,8 @@ static void test_a_database_may_have_any_name(void **state)
     assert_string_equal(heard, "3 is < #y >;4 is <[db]>;5 is <a={\"db-id\":9}>;");
 }
 
-static void test_each_file_counts_for_its_database(void **state)
+TEST(test_each_file_counts_for_its_database)
 {
-    (void)state;
     assert_true(
         is_whole(HEAD "[target:file]\n"
                       "pg_data/PG_VERSION={\"size\":3}\n"
@@ -92,12 +84,11 @@ static void test_each_file_counts_for_its_database(void **state)
 }
 
 /* A restore that misses a tablespace would write into the place that the node has for it. */
-static void test_a_manifest_that_may_hide_a_tablespace_is_not_whole(void **state)
+TEST(test_a_manifest_that_may_hide_a_tablespace_is_not_whole)
 {
     static const char whole[] = HEAD COLD PATHS TAIL;
     static const char zeros[] = HEAD "\0\n" TAIL;
 
-    (void)state;
     assert_true(is_whole(whole));
     for (size_t count = 0; count < sizeof whole - sizeof "\"d5c6\"\n"; count++) {
         assert_false(is_whole_part(whole, count));
@@ -109,16 +100,4 @@ static void test_a_manifest_that_may_hide_a_tablespace_is_not_whole(void **state
     assert_false(is_whole(HEAD "pg_tblspc/16384={\"path\":\"/cold\\\n" PATHS TAIL));
     assert_false(is_whole(HEAD "pg_tblspc/16384={\"path\":\"/\\u00\"}\n" PATHS TAIL));
     assert_false(is_whole(HEAD "[db]\nshop={}\n" TAIL));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_tablespace_has_its_place_and_another_link_is_none),
-        cmocka_unit_test(test_a_database_may_have_any_name),
-        cmocka_unit_test(test_each_file_counts_for_its_database),
-        cmocka_unit_test(test_a_manifest_that_may_hide_a_tablespace_is_not_whole),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

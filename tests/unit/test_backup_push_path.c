@@ -9,12 +9,11 @@
 static struct backups_call call;
 static struct push_path path;
 
-static void test_the_question_has_the_options_of_the_command(void **state)
+TEST(test_the_question_has_the_options_of_the_command)
 {
     static const char words[] =
         "/opt/pgbackrest\0help\0archive-push\0pg1-path\0--stanza\0main\0--config=/a b";
 
-    (void)state;
     assert_true(push_path_ask(
         " /opt/pgbackrest --stanza main  archive-push \"%p\" --config='/a b' ", &path, &call));
     assert_false(path.is_in_command);
@@ -22,9 +21,8 @@ static void test_the_question_has_the_options_of_the_command(void **state)
     assert_memory_equal(call.words, words, sizeof words);
 }
 
-static void test_a_path_in_the_command_needs_no_question(void **state)
+TEST(test_a_path_in_the_command_needs_no_question)
 {
-    (void)state;
     assert_true(push_path_ask("pgbackrest --pg1-path '/a b' archive-push %p", &path, &call));
     assert_true(path.is_in_command);
     assert_string_equal(path.dir, "/a b");
@@ -32,7 +30,7 @@ static void test_a_path_in_the_command_needs_no_question(void **state)
     assert_string_equal(path.dir, "/c");
 }
 
-static void test_what_only_a_shell_knows_is_not_judged(void **state)
+TEST(test_what_only_a_shell_knows_is_not_judged)
 {
     static const char *const commands[] = {
         "",
@@ -48,17 +46,15 @@ static void test_what_only_a_shell_knows_is_not_judged(void **state)
         "pgbackrest archive-push",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         assert_false(push_path_ask(commands[i], &path, &call));
     }
 }
 
-static void test_only_a_known_answer_counts(void **state)
+TEST(test_only_a_known_answer_counts)
 {
     struct finding finding;
 
-    (void)state;
     assert_true(push_path_ask("pgbackrest archive-push %p", &path, &call));
     assert_true(push_path_answer(HELP "\ncurrent: /a b\n\ndeprecated name: db-path\n", &path));
     assert_string_equal(path.dir, "/a b");
@@ -70,16 +66,4 @@ static void test_only_a_known_answer_counts(void **state)
     push_path_blame(&path, "/data", &finding);
     assert_non_null(strstr(finding.text, "is not set"));
     assert_non_null(strstr(finding.remedy, "pg1-path=/data "));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_question_has_the_options_of_the_command),
-        cmocka_unit_test(test_a_path_in_the_command_needs_no_question),
-        cmocka_unit_test(test_what_only_a_shell_knows_is_not_judged),
-        cmocka_unit_test(test_only_a_known_answer_counts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -58,11 +58,10 @@ static void back_up_by_hand(bool is_full)
     look();
 }
 
-static int begin_with_a_backup(void **state)
+static void begin_with_a_backup(void)
 {
     static const struct schedule_answer answer = {.history = "", .archives = true};
 
-    (void)state;
     conf = (struct conf_backup){
         .stanza = "demo", .directory = "/share", .every_ms = DAY_MS, .full_every_ms = 7 * DAY_MS};
     facts = (struct schedule_facts){
@@ -83,8 +82,9 @@ static int begin_with_a_backup(void **state)
     schedule.survey.program = (struct backups_program){.annotates = true, .expires = true};
     repository = (struct backups){.has_stanza = true, .system_id = 7};
     back_up_by_hand(true);
-    return 0;
 }
+
+AROUND_EACH_TEST(begin_with_a_backup, NULL);
 
 static bool warns(void)
 {
@@ -108,13 +108,13 @@ static void have_a_note(void)
     look();
 }
 
-static void test_a_backup_by_hand_brings_one_more_try_of_each_failed_chore(void **state)
+TEST(test_a_backup_by_hand_brings_one_more_try_of_each_failed_chore)
 {
     static const enum schedule_task chores[] = {
         SCHEDULE_ANNOTATE, SCHEDULE_EXPIRE, SCHEDULE_VERIFY};
 
     for (size_t i = 0; i < ARRAY_SIZE(chores); i++) {
-        (void)begin_with_a_backup(state);
+        begin_with_a_backup();
         conf.verify = chores[i] == SCHEDULE_VERIFY;
         if (chores[i] == SCHEDULE_ANNOTATE) {
             have_a_note();
@@ -130,9 +130,8 @@ static void test_a_backup_by_hand_brings_one_more_try_of_each_failed_chore(void 
     }
 }
 
-static void test_the_warning_ends_when_each_chore_has_succeeded(void **state)
+TEST(test_the_warning_ends_when_each_chore_has_succeeded)
 {
-    (void)state;
     have_a_note();
     end_chore(SCHEDULE_EXPIRE, NO_ROOM);
     end_chore(SCHEDULE_ANNOTATE, NO_ROOM);
@@ -143,9 +142,8 @@ static void test_the_warning_ends_when_each_chore_has_succeeded(void **state)
     assert_false(warns());
 }
 
-static void test_a_full_backup_by_hand_lets_nothing_expire(void **state)
+TEST(test_a_full_backup_by_hand_lets_nothing_expire)
 {
-    (void)state;
     end_chore(SCHEDULE_EXPIRE, NO_ROOM);
     back_up_by_hand(true);
     assert_int_equal(next_chore(), SCHEDULE_NOTHING);
@@ -154,9 +152,8 @@ static void test_a_full_backup_by_hand_lets_nothing_expire(void **state)
     assert_true(warns());
 }
 
-static void test_a_verification_by_hand_ends_the_warning_of_a_failed_one(void **state)
+TEST(test_a_verification_by_hand_ends_the_warning_of_a_failed_one)
 {
-    (void)state;
     end_chore(SCHEDULE_VERIFY, NO_ROOM);
     look();
     assert_true(warns());
@@ -164,9 +161,8 @@ static void test_a_verification_by_hand_ends_the_warning_of_a_failed_one(void **
     assert_false(warns());
 }
 
-static void test_a_note_that_has_arrived_ends_the_warning_of_its_annotate(void **state)
+TEST(test_a_note_that_has_arrived_ends_the_warning_of_its_annotate)
 {
-    (void)state;
     have_a_note();
     end_chore(SCHEDULE_ANNOTATE, NO_ROOM);
     repository.verified = schedule.look.verified;
@@ -184,9 +180,8 @@ static uint64_t pause_after_many_failures(enum schedule_task task, const char *f
     return schedule_wake_ms(&schedule, &facts) - facts.now_ms;
 }
 
-static void test_a_directory_that_refuses_is_asked_again_within_seconds(void **state)
+TEST(test_a_directory_that_refuses_is_asked_again_within_seconds)
 {
-    (void)state;
     assert_int_equal(pause_after_many_failures(SCHEDULE_FIND_DIRECTORY, "status 1"), 5000);
     assert_int_equal(pause_after_many_failures(SCHEDULE_FIND_RIGHTS, "status 1"), 5000);
     assert_int_equal(pause_after_many_failures(SCHEDULE_INFO, "Permission denied"), 5000);
@@ -226,9 +221,8 @@ static bool accepts(const struct backups *found, bool has_mark)
 static const struct backups nothing;
 static const struct backups empty_stanza = {.has_stanza = true, .system_id = 7};
 
-static void test_a_directory_needs_its_mark_unless_it_has_our_backups(void **state)
+TEST(test_a_directory_needs_its_mark_unless_it_has_our_backups)
 {
-    (void)state;
     facts.timeline = 2;
     assert_false(accepts(&nothing, false));
     assert_int_equal(schedule_wake_ms(&schedule, &facts), facts.now_ms + 5000);
@@ -239,9 +233,8 @@ static void test_a_directory_needs_its_mark_unless_it_has_our_backups(void **sta
     assert_true(accepts(&repository, false) && !has_made_mark);
 }
 
-static void test_a_repository_of_the_file_needs_its_mark_or_its_stanza(void **state)
+TEST(test_a_repository_of_the_file_needs_its_mark_or_its_stanza)
 {
-    (void)state;
     facts.timeline = 2;
     conf.directory = NULL;
     assert_false(accepts(&nothing, false));
@@ -249,9 +242,8 @@ static void test_a_repository_of_the_file_needs_its_mark_or_its_stanza(void **st
     assert_true(accepts(&repository, false) && !has_made_mark);
 }
 
-static void test_only_the_first_primary_of_a_new_cluster_marks_an_empty_directory(void **state)
+TEST(test_only_the_first_primary_of_a_new_cluster_marks_an_empty_directory)
 {
-    (void)state;
     facts.written_lsn = 9 * (uint64_t)facts.segment_bytes;
     facts.unarchived = (struct pg_position){1, facts.segment_bytes};
     assert_true(accepts(&nothing, false) && has_made_mark);
@@ -262,9 +254,8 @@ static void test_only_the_first_primary_of_a_new_cluster_marks_an_empty_director
     assert_false(accepts(&nothing, false));
 }
 
-static void test_a_further_repository_gets_a_stanza_only_with_the_first_backup(void **state)
+TEST(test_a_further_repository_gets_a_stanza_only_with_the_first_backup)
 {
-    (void)state;
     conf = repos_conf(&conf, 2);
     assert_true(accepts(&nothing, false));
     assert_int_equal(schedule_find_missing(&schedule, &facts), SCHEDULE_NOTHING);
@@ -272,11 +263,10 @@ static void test_a_further_repository_gets_a_stanza_only_with_the_first_backup(v
     assert_int_equal(schedule_find_missing(&schedule, &facts), SCHEDULE_CREATE);
 }
 
-static void test_an_object_store_is_asked_again_when_it_takes_wal(void **state)
+TEST(test_an_object_store_is_asked_again_when_it_takes_wal)
 {
     static const struct schedule_answer works = {.history = "", .verified = "", .tablespaces = ""};
 
-    (void)state;
     conf.directory = NULL;
     schedule.place = backups_place(&conf);
     schedule.node.answered_timeline = facts.timeline;
@@ -297,9 +287,8 @@ static void let_the_daemon_back_up(void)
     back_up_by_hand(false);
 }
 
-static void test_a_backup_that_met_a_file_copy_is_repeated_once(void **state)
+TEST(test_a_backup_that_met_a_file_copy_is_repeated_once)
 {
-    (void)state;
     assert_int_equal(schedule_find_missing(&schedule, &facts), SCHEDULE_NOTHING);
     facts.met_file_copy = true;
     for (int day = 0; day < 2; day++) {
@@ -309,26 +298,4 @@ static void test_a_backup_that_met_a_file_copy_is_repeated_once(void **state)
         facts.now_wall_ms += DAY_MS;
         let_the_daemon_back_up();
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, begin_with_a_backup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_backup_by_hand_brings_one_more_try_of_each_failed_chore),
-        TEST(test_the_warning_ends_when_each_chore_has_succeeded),
-        TEST(test_a_full_backup_by_hand_lets_nothing_expire),
-        TEST(test_a_verification_by_hand_ends_the_warning_of_a_failed_one),
-        TEST(test_a_note_that_has_arrived_ends_the_warning_of_its_annotate),
-        TEST(test_a_directory_that_refuses_is_asked_again_within_seconds),
-        TEST(test_a_directory_needs_its_mark_unless_it_has_our_backups),
-        TEST(test_a_repository_of_the_file_needs_its_mark_or_its_stanza),
-        TEST(test_only_the_first_primary_of_a_new_cluster_marks_an_empty_directory),
-        TEST(test_a_further_repository_gets_a_stanza_only_with_the_first_backup),
-        TEST(test_an_object_store_is_asked_again_when_it_takes_wal),
-        TEST(test_a_backup_that_met_a_file_copy_is_repeated_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -51,9 +51,8 @@ static void list(const char *text)
     }
 }
 
-static int begin(void **state)
+static void begin(void)
 {
-    (void)state;
     memset(&world, 0, sizeof world);
     world.backups =
         (struct backups){.items = world.items, .segment_bytes = SEGMENT, .archive_id = "15-1"};
@@ -77,8 +76,9 @@ static int begin(void **state)
         .history = "",
     };
     list("{\".\":{\"type\":\"path\"}");
-    return 0;
 }
+
+AROUND_EACH_TEST(begin, NULL);
 
 static void archive(unsigned timeline, unsigned first, unsigned last)
 {
@@ -149,9 +149,8 @@ static const char *verify(const char *output)
     return why;
 }
 
-static void test_a_whole_archive_gives_one_open_window(void **state)
+TEST(test_a_whole_archive_gives_one_open_window)
 {
-    (void)state;
     back_up(1, 2);
     back_up(1, 9);
     archive(1, 1, 600);
@@ -163,9 +162,8 @@ static void test_a_whole_archive_gives_one_open_window(void **state)
     assert_string_equal(windows(), "[21 70][91 6009]+");
 }
 
-static void test_a_hole_ends_a_window_at_its_last_commit(void **state)
+TEST(test_a_hole_ends_a_window_at_its_last_commit)
 {
-    (void)state;
     back_up(1, 2);
     archive(1, 2, 4);
     list(",\"0000000100000000/000000010000000000000005-0d.gz\":{\"size\":0,\"time\":1}"
@@ -184,9 +182,8 @@ static void test_a_hole_ends_a_window_at_its_last_commit(void **state)
     assert_string_equal(windows(), "[21 45][81 99]+");
 }
 
-static void test_a_gap_beyond_retention_is_no_damage_if_the_edge_is_on_another_line(void **state)
+TEST(test_a_gap_beyond_retention_is_no_damage_if_the_edge_is_on_another_line)
 {
-    (void)state;
     world.source.present = 2;
     world.primary.history = FORK_IN_5;
     back_up(1, 2);
@@ -201,22 +198,21 @@ static void test_a_gap_beyond_retention_is_no_damage_if_the_edge_is_on_another_l
     assert_string_equal(windows(), "[21 35][81 99]+ 000000010000000000000004");
 }
 
-static void test_a_damaged_last_segment_is_not_the_end_of_the_archive(void **state)
+TEST(test_a_damaged_last_segment_is_not_the_end_of_the_archive)
 {
     back_up(1, 2);
     archive(1, 2, 4);
     list(",\"0000000100000000/000000010000000000000005-0d.gz\":{\"size\":0,\"time\":1}");
     assert_string_equal(windows(), "[21 45] 000000010000000000000005");
-    begin(state);
+    begin();
     back_up(1, 2);
     backups_note_add(&world.backups.verified, "000000010000000000000005");
     archive(1, 2, 5);
     assert_string_equal(windows(), "[21 45] 000000010000000000000005");
 }
 
-static void test_wal_that_is_on_its_way_is_no_gap(void **state)
+TEST(test_wal_that_is_on_its_way_is_no_gap)
 {
-    (void)state;
     back_up(1, 2);
     archive(1, 2, 3);
     archive_history_2();
@@ -229,9 +225,8 @@ static void test_wal_that_is_on_its_way_is_no_gap(void **state)
     assert_true(world.damage.awaits_wal);
 }
 
-static void test_each_time_is_judged_on_the_line_that_served_then(void **state)
+TEST(test_each_time_is_judged_on_the_line_that_served_then)
 {
-    (void)state;
     back_up(1, 2);
     back_up(1, 9);
     archive(1, 2, 6);
@@ -256,9 +251,8 @@ static void test_each_time_is_judged_on_the_line_that_served_then(void **state)
     assert_string_equal(windows(), "[21 65][120 209]+ 000000010000000000000007");
 }
 
-static void test_expired_wal_is_no_damage_but_that_of_a_backup_is(void **state)
+TEST(test_expired_wal_is_no_damage_but_that_of_a_backup_is)
 {
-    (void)state;
     for (unsigned n = 2; n <= 8; n += 2) {
         back_up(1, n)->has_bad_pages = n >= 6;
         archive(1, n, n);
@@ -268,9 +262,8 @@ static void test_expired_wal_is_no_damage_but_that_of_a_backup_is(void **state)
     assert_string_equal(windows(), "[41 41][81 89]+ 2026-009F");
 }
 
-static void test_a_loss_between_two_backups_is_no_expiry_if_older_wal_is_there(void **state)
+TEST(test_a_loss_between_two_backups_is_no_expiry_if_older_wal_is_there)
 {
-    (void)state;
     back_up(1, 2);
     back_up(1, 5);
     back_up(1, 7);
@@ -279,9 +272,8 @@ static void test_a_loss_between_two_backups_is_no_expiry_if_older_wal_is_there(v
     assert_string_equal(windows(), "[21 55][71 89]+ 000000010000000000000006");
 }
 
-static void test_of_many_windows_the_oldest_and_the_newest_are_shown(void **state)
+TEST(test_of_many_windows_the_oldest_and_the_newest_are_shown)
 {
-    (void)state;
     for (unsigned n = 1; n < 18; n += 3) {
         back_up(1, n)->cluster = 0;
         archive(1, n, n + 1);
@@ -294,9 +286,8 @@ static void test_of_many_windows_the_oldest_and_the_newest_are_shown(void **stat
     assert_non_null(backups_listing_why_unusable(&world.listing));
 }
 
-static void test_a_timeline_or_a_backup_of_another_cluster_is_found(void **state)
+TEST(test_a_timeline_or_a_backup_of_another_cluster_is_found)
 {
-    (void)state;
     archive_history_2();
     assert_int_equal(backups_find_foreign_timeline(&world.source, &world.primary, NULL), 2);
     world.source.present = 2;
@@ -312,9 +303,8 @@ static void test_a_timeline_or_a_backup_of_another_cluster_is_found(void **state
     assert_false(backups_belong_to_other(&world.backups, 7));
 }
 
-static void test_what_verify_refuses_is_not_promised(void **state)
+TEST(test_what_verify_refuses_is_not_promised)
 {
-    (void)state;
     back_up(1, 2);
     back_up(1, 4);
     back_up(1, 7)->is_full = false;
@@ -333,12 +323,11 @@ static void test_what_verify_refuses_is_not_promised(void **state)
     assert_string_equal(windows(), "[21 55] 2026-004F 000000010000000000000006");
 }
 
-static void test_a_note_that_is_full_still_has_each_damaged_segment(void **state)
+TEST(test_a_note_that_is_full_still_has_each_damaged_segment)
 {
     static char output[20000];
     struct text text;
 
-    (void)state;
     text_init(&text, output, sizeof output);
     for (unsigned n = 200; n >= 3; n--) {
         text_addf(&text, "invalid checksum '15-1/0000000100000000/00000001%016X-1a.gz'\n", n);
@@ -351,9 +340,8 @@ static void test_a_note_that_is_full_still_has_each_damaged_segment(void **state
     assert_int_equal(world.archive.runs[2].begin_lsn, UINT64_C(201) * SEGMENT);
 }
 
-static void test_a_repair_comes_once_a_day_and_lets_nothing_expire(void **state)
+TEST(test_a_repair_comes_once_a_day_and_lets_nothing_expire)
 {
-    (void)state;
     back_up(1, 10);
     back_up(1, 20);
     assert_int_equal(backups_plan_expiry(&world.facts).fulls, 2);
@@ -370,11 +358,10 @@ static void test_a_repair_comes_once_a_day_and_lets_nothing_expire(void **state)
     assert_true(backups_want_full(&world.backups, &world.conf, 300000));
 }
 
-static void test_the_last_sound_backup_stays_and_its_wal_for_one_more_period(void **state)
+TEST(test_the_last_sound_backup_stays_and_its_wal_for_one_more_period)
 {
     struct backups_expiry expiry;
 
-    (void)state;
     for (unsigned n = 10; n <= 40; n += 10) {
         back_up(1, n)->has_bad_pages = n > 20;
     }
@@ -423,9 +410,8 @@ static struct backups_program inquire(const char *version, const char *options)
     return inquiry.program;
 }
 
-static void test_the_retention_of_the_users_file_holds(void **state)
+TEST(test_the_retention_of_the_users_file_holds)
 {
-    (void)state;
     world.conf.keep = CONF_UNSET;
     for (unsigned n = 10; n <= 40; n += 10) {
         back_up(1, n);
@@ -445,7 +431,7 @@ static void test_the_retention_of_the_users_file_holds(void **state)
     assert_int_equal(backups_plan_expiry(&world.facts).fulls, 3);
 }
 
-static void test_a_public_reason_quotes_no_value(void **state)
+TEST(test_a_public_reason_quotes_no_value)
 {
     static const char *const cases[][2] = {
         {"[041]: unable to open '/r/a': [13] Permission denied",
@@ -459,7 +445,6 @@ static void test_a_public_reason_quotes_no_value(void **state)
     };
     char reason[200];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         backups_public_reason(cases[i][0], reason, sizeof reason);
         assert_string_equal(reason, cases[i][1]);
@@ -477,9 +462,8 @@ static struct backups_plan plan_alone(uint64_t seconds)
     return backups_plan(&source, &target);
 }
 
-static void test_archiving_may_begin_on_any_timeline(void **state)
+TEST(test_archiving_may_begin_on_any_timeline)
 {
-    (void)state;
     world.source.present = 2;
     world.primary.history = FORK_IN_5;
     back_up(2, 7);
@@ -491,9 +475,8 @@ static void test_archiving_may_begin_on_any_timeline(void **state)
     assert_int_equal(plan_alone(70).verdict, BACKUPS_TOO_EARLY);
 }
 
-static void test_both_sides_of_a_lost_history_restore_without_a_node(void **state)
+TEST(test_both_sides_of_a_lost_history_restore_without_a_node)
 {
-    (void)state;
     world.source.present = 2;
     world.primary.history = FORK_IN_5;
     text_copy_cut(world.backups.archive_max, BACKUPS_SEGMENT_SIZE, "000000020000000000000009");
@@ -516,9 +499,8 @@ static void test_both_sides_of_a_lost_history_restore_without_a_node(void **stat
     assert_int_equal(plan_alone(0).verdict, BACKUPS_BRANCHES);
 }
 
-static void test_folders_may_be_listed_in_any_order_and_behind_a_warning(void **state)
+TEST(test_folders_may_be_listed_in_any_order_and_behind_a_warning)
 {
-    (void)state;
     back_up(1, 2);
     archive(1, 512, 600);
     archive(1, 2, 255);
@@ -528,9 +510,8 @@ static void test_folders_may_be_listed_in_any_order_and_behind_a_warning(void **
     assert_string_equal(windows(), "[21 6009]+");
 }
 
-static void test_a_backup_that_verify_passes_over_is_lost(void **state)
+TEST(test_a_backup_that_verify_passes_over_is_lost)
 {
-    (void)state;
     back_up(1, 1);
     text_copy_cut(back_up(1, 2)->label, BACKUPS_LABEL_SIZE, "2026-001F_2026-002D");
     back_up(1, 4);
@@ -539,12 +520,11 @@ static void test_a_backup_that_verify_passes_over_is_lost(void **state)
     assert_string_equal(world.backups.verified.words, " 2026-001F 2026-001F_2026-002D");
 }
 
-static void test_full_backups_by_hand_do_not_shorten_the_reach_while_there_is_room(void **state)
+TEST(test_full_backups_by_hand_do_not_shorten_the_reach_while_there_is_room)
 {
     static const uint64_t days[] = {3, 10, 17, 19, 19};
     struct backups_expiry expiry;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_SIZE(days); i++) {
         back_up(1, i + 1)->stop_wall_ms = days[i] * DAY_MS;
     }
@@ -564,37 +544,4 @@ static void test_full_backups_by_hand_do_not_shorten_the_reach_while_there_is_ro
     }
     expiry = backups_plan_expiry(&world.facts);
     assert_true(expiry.fulls == 2 && !expiry.yields);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_a_whole_archive_gives_one_open_window, begin),
-        cmocka_unit_test_setup(test_a_hole_ends_a_window_at_its_last_commit, begin),
-        cmocka_unit_test_setup(
-            test_a_gap_beyond_retention_is_no_damage_if_the_edge_is_on_another_line, begin),
-        cmocka_unit_test_setup(test_a_damaged_last_segment_is_not_the_end_of_the_archive, begin),
-        cmocka_unit_test_setup(test_wal_that_is_on_its_way_is_no_gap, begin),
-        cmocka_unit_test_setup(test_each_time_is_judged_on_the_line_that_served_then, begin),
-        cmocka_unit_test_setup(test_expired_wal_is_no_damage_but_that_of_a_backup_is, begin),
-        cmocka_unit_test_setup(
-            test_a_loss_between_two_backups_is_no_expiry_if_older_wal_is_there, begin),
-        cmocka_unit_test_setup(test_of_many_windows_the_oldest_and_the_newest_are_shown, begin),
-        cmocka_unit_test_setup(test_a_timeline_or_a_backup_of_another_cluster_is_found, begin),
-        cmocka_unit_test_setup(test_what_verify_refuses_is_not_promised, begin),
-        cmocka_unit_test_setup(test_a_note_that_is_full_still_has_each_damaged_segment, begin),
-        cmocka_unit_test_setup(test_a_repair_comes_once_a_day_and_lets_nothing_expire, begin),
-        cmocka_unit_test_setup(
-            test_the_last_sound_backup_stays_and_its_wal_for_one_more_period, begin),
-        cmocka_unit_test_setup(test_the_retention_of_the_users_file_holds, begin),
-        cmocka_unit_test_setup(test_a_public_reason_quotes_no_value, begin),
-        cmocka_unit_test_setup(test_archiving_may_begin_on_any_timeline, begin),
-        cmocka_unit_test_setup(test_both_sides_of_a_lost_history_restore_without_a_node, begin),
-        cmocka_unit_test_setup(test_folders_may_be_listed_in_any_order_and_behind_a_warning, begin),
-        cmocka_unit_test_setup(test_a_backup_that_verify_passes_over_is_lost, begin),
-        cmocka_unit_test_setup(
-            test_full_backups_by_hand_do_not_shorten_the_reach_while_there_is_room, begin),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,7 +2,7 @@
 
 #include "tests/lib/test.h"
 
-static void test_only_capitals_and_a_final_dot_make_no_difference(void **state)
+TEST(test_only_capitals_and_a_final_dot_make_no_difference)
 {
     static const struct {
         const char *a;
@@ -19,18 +19,8 @@ static void test_only_capitals_and_a_final_dot_make_no_difference(void **state)
         {"",                      "pg2",                  false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(address_same(cases[i].a, cases[i].b), cases[i].is_same);
         assert_int_equal(address_same(cases[i].b, cases[i].a), cases[i].is_same);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_capitals_and_a_final_dot_make_no_difference),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

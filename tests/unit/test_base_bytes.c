@@ -4,23 +4,21 @@
 
 #include "tests/lib/test.h"
 
-static void test_integers_are_stored_with_the_highest_byte_first(void **state)
+TEST(test_integers_are_stored_with_the_highest_byte_first)
 {
     static const uint8_t want[] = {0x01, 0x23, 0x45, 0x67, 0x89, 0xab, 0xcd, 0xef};
     uint8_t bytes[8] = {0};
 
-    (void)state;
     put_u64(bytes, UINT64_C(0x0123456789abcdef));
     assert_memory_equal(bytes, want, 8);
     put_u32(bytes, 0x89abcdef);
     assert_memory_equal(bytes, &want[4], 4);
 }
 
-static void test_integers_come_back_as_they_went(void **state)
+TEST(test_integers_come_back_as_they_went)
 {
     static const uint64_t values[] = {0, 1, 0x7f, 0x80, 0xff, UINT32_MAX, INT64_MAX, UINT64_MAX};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
         uint8_t bytes[8];
 
@@ -31,11 +29,10 @@ static void test_integers_come_back_as_they_went(void **state)
     }
 }
 
-static void test_put_writes_no_byte_too_many(void **state)
+TEST(test_put_writes_no_byte_too_many)
 {
     uint8_t bytes[10];
 
-    (void)state;
     memset(bytes, 0x55, sizeof bytes);
     put_u64(&bytes[1], 0);
     assert_int_equal(bytes[0], 0x55);
@@ -46,14 +43,13 @@ static void test_put_writes_no_byte_too_many(void **state)
 }
 
 /* RFC 3720, appendix B.4. */
-static void test_crc32c_gives_the_published_values(void **state)
+TEST(test_crc32c_gives_the_published_values)
 {
     uint8_t zeros[32] = {0};
     uint8_t ones[32];
     uint8_t rising[32];
     uint8_t falling[32];
 
-    (void)state;
     for (uint8_t i = 0; i < 32; i++) {
         ones[i] = 0xff;
         rising[i] = i;
@@ -81,9 +77,8 @@ static uint32_t crc32c_model(const uint8_t *bytes, size_t size)
     return ~crc;
 }
 
-static void test_crc32c_of_every_byte_agrees_with_the_model(void **state)
+TEST(test_crc32c_of_every_byte_agrees_with_the_model)
 {
-    (void)state;
     for (uint32_t value = 0; value <= UINT8_MAX; value++) {
         const uint8_t bytes[2] = {(uint8_t)value, (uint8_t)~value};
 
@@ -91,11 +86,10 @@ static void test_crc32c_of_every_byte_agrees_with_the_model(void **state)
     }
 }
 
-static void test_crc32c_can_be_taken_in_pieces(void **state)
+TEST(test_crc32c_can_be_taken_in_pieces)
 {
     static const char data[] = "the baton is passed on";
 
-    (void)state;
     for (size_t cut = 0; cut < sizeof data; cut++) {
         const uint32_t first = crc32c(0, data, cut);
 
@@ -104,12 +98,11 @@ static void test_crc32c_can_be_taken_in_pieces(void **state)
     }
 }
 
-static void test_crc32c_sees_every_flipped_bit(void **state)
+TEST(test_crc32c_sees_every_flipped_bit)
 {
     uint8_t data[16] = "flip one of me";
     const uint32_t whole = crc32c(0, data, sizeof data);
 
-    (void)state;
     for (size_t bit = 0; bit < 8 * sizeof data; bit++) {
         data[bit / 8] ^= (uint8_t)(1U << bit % 8);
         assert_int_not_equal(crc32c(0, data, sizeof data), whole);
@@ -117,34 +110,15 @@ static void test_crc32c_sees_every_flipped_bit(void **state)
     }
 }
 
-static void test_hash64_gives_the_published_values(void **state)
+TEST(test_hash64_gives_the_published_values)
 {
-    (void)state;
     assert_int_equal(hash64(HASH64_SEED, "", 0), UINT64_C(0xcbf29ce484222325));
     assert_int_equal(hash64(HASH64_SEED, "a", 1), UINT64_C(0xaf63dc4c8601ec8c));
     assert_int_equal(hash64(HASH64_SEED, "foobar", 6), UINT64_C(0x85944171f73967e8));
 }
 
-static void test_hash64_can_be_chained(void **state)
+TEST(test_hash64_can_be_chained)
 {
-    (void)state;
     assert_int_equal(
         hash64(hash64(HASH64_SEED, "foo", 3), "bar", 3), hash64(HASH64_SEED, "foobar", 6));
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_integers_are_stored_with_the_highest_byte_first),
-        cmocka_unit_test(test_integers_come_back_as_they_went),
-        cmocka_unit_test(test_put_writes_no_byte_too_many),
-        cmocka_unit_test(test_crc32c_gives_the_published_values),
-        cmocka_unit_test(test_crc32c_of_every_byte_agrees_with_the_model),
-        cmocka_unit_test(test_crc32c_can_be_taken_in_pieces),
-        cmocka_unit_test(test_crc32c_sees_every_flipped_bit),
-        cmocka_unit_test(test_hash64_gives_the_published_values),
-        cmocka_unit_test(test_hash64_can_be_chained),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,27 +16,25 @@ static void remember(enum log_level level, const char *message)
     record_count++;
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     log_set_sink(remember);
     log_set_level(LOG_DEBUG);
     last_message[0] = '\0';
     record_count = 0;
-    return 0;
 }
 
-static void test_a_record_reaches_the_sink(void **state)
+AROUND_EACH_TEST(set_up, NULL);
+
+TEST(test_a_record_reaches_the_sink)
 {
-    (void)state;
     log_warning("lag=%d of \"%s\"", 7, "n2");
     assert_int_equal(last_level, LOG_WARNING);
     assert_string_equal(last_message, "lag=7 of \"n2\"");
 }
 
-static void test_records_below_the_level_are_dropped(void **state)
+TEST(test_records_below_the_level_are_dropped)
 {
-    (void)state;
     log_set_level(LOG_WARNING);
     log_debug("no");
     log_info("no");
@@ -47,7 +45,7 @@ static void test_records_below_the_level_are_dropped(void **state)
     assert_int_equal(record_count, 3);
 }
 
-static void test_a_record_is_one_line(void **state)
+TEST(test_a_record_is_one_line)
 {
     static const struct {
         const char *message;
@@ -65,43 +63,27 @@ static void test_a_record_is_one_line(void **state)
         {"\n",                      ""                     },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         log_info("%s", cases[i].message);
         assert_string_equal(last_message, cases[i].want);
     }
 }
 
-static void test_long_records_are_cut(void **state)
+TEST(test_long_records_are_cut)
 {
     char longer[8000];
 
-    (void)state;
     memset(longer, 'x', sizeof longer);
     longer[sizeof longer - 1] = '\0';
     log_info("%s", longer);
     assert_int_equal(strlen(last_message), 4095);
 }
 
-static void test_levels_have_names(void **state)
+TEST(test_levels_have_names)
 {
     static const char *const names[] = {"DEBUG", "INFO", "WARNING", "ERROR", "CRITICAL"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         assert_string_equal(log_level_name((enum log_level)i), names[i]);
     }
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_a_record_reaches_the_sink, set_up),
-        cmocka_unit_test_setup(test_records_below_the_level_are_dropped, set_up),
-        cmocka_unit_test_setup(test_a_record_is_one_line, set_up),
-        cmocka_unit_test_setup(test_long_records_are_cut, set_up),
-        cmocka_unit_test_setup(test_levels_have_names, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@ static const struct log_record stop = {
     .message = "stop",
 };
 
-static void test_every_field_and_width_is_known(void **state)
+TEST(test_every_field_and_width_is_known)
 {
     static const struct {
         const char *format;
@@ -40,7 +40,6 @@ static void test_every_field_and_width_is_known(void **state)
         {"",                              ""                                   },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct log_format format;
         char line[256];
@@ -54,7 +53,7 @@ static void test_every_field_and_width_is_known(void **state)
     }
 }
 
-static void test_formats_that_are_not_understood_are_refused(void **state)
+TEST(test_formats_that_are_not_understood_are_refused)
 {
     static const struct {
         const char *format;
@@ -71,7 +70,6 @@ static void test_formats_that_are_not_understood_are_refused(void **state)
         {"%s",              "at \"%s\""                      },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct log_format format;
         struct err err;
@@ -82,13 +80,12 @@ static void test_formats_that_are_not_understood_are_refused(void **state)
 }
 
 /* Each "%%" is a part. */
-static void test_formats_of_too_many_parts_are_refused(void **state)
+TEST(test_formats_of_too_many_parts_are_refused)
 {
     struct log_format format;
     char percents[128];
     struct err err;
 
-    (void)state;
     memset(percents, '%', sizeof percents);
     percents[2 * LOG_FORMAT_PARTS_MAX] = '\0';
     test_ok(log_format_parse(&format, percents, &err), &err);
@@ -98,13 +95,12 @@ static void test_formats_of_too_many_parts_are_refused(void **state)
     assert_non_null(strstr(err.text, "more than 48 parts"));
 }
 
-static void test_long_formats_are_refused(void **state)
+TEST(test_long_formats_are_refused)
 {
     struct log_format format;
     char longer[LOG_FORMAT_SIZE + 1];
     struct err err;
 
-    (void)state;
     memset(longer, 'f', sizeof longer);
     longer[LOG_FORMAT_SIZE] = '\0';
     assert_int_equal(log_format_parse(&format, longer, &err), STATUS_INVALID);
@@ -113,7 +109,7 @@ static void test_long_formats_are_refused(void **state)
 }
 
 /* As when the settings of a daemon are read again. */
-static void test_a_copy_does_not_need_its_original(void **state)
+TEST(test_a_copy_does_not_need_its_original)
 {
     struct log_format format;
     struct log_format copy;
@@ -121,24 +117,10 @@ static void test_a_copy_does_not_need_its_original(void **state)
     struct text text;
     struct err err;
 
-    (void)state;
     test_ok(log_format_parse(&format, "<%(message)s>", &err), &err);
     copy = format;
     memset(&format, 'x', sizeof format);
     text_init(&text, line, sizeof line);
     log_format_add(&copy, &stop, &text);
     assert_string_equal(line, "<stop>");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_field_and_width_is_known),
-        cmocka_unit_test(test_formats_that_are_not_understood_are_refused),
-        cmocka_unit_test(test_formats_of_too_many_parts_are_refused),
-        cmocka_unit_test(test_long_formats_are_refused),
-        cmocka_unit_test(test_a_copy_does_not_need_its_original),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,7 @@
 
 static const struct packed_limits limits = {.depth = 4, .parts = 64};
 
-static void test_one_whole_object_is_accepted_and_nothing_else(void **state)
+TEST(test_one_whole_object_is_accepted_and_nothing_else)
 {
     static const struct {
         const char *bytes;
@@ -48,7 +48,6 @@ static void test_one_whole_object_is_accepted_and_nothing_else(void **state)
         {"\x91\x91\x91\x91\x90",                 5, true }, /* Nothing inside is no depth. */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         if (packed_check((const uint8_t *)cases[i].bytes, cases[i].size, limits) != cases[i].want) {
             fail_msg("case %zu is judged wrongly", i);
@@ -56,23 +55,21 @@ static void test_one_whole_object_is_accepted_and_nothing_else(void **state)
     }
 }
 
-static void test_no_more_parts_than_allowed(void **state)
+TEST(test_no_more_parts_than_allowed)
 {
     uint8_t bytes[3 + 64] = {0xdc, 0, 63};
 
-    (void)state;
     assert_true(packed_check(bytes, 3 + 63, limits));
     bytes[2] = 64;
     assert_false(packed_check(bytes, 3 + 64, limits));
 }
 
 /* The library is the model: what passes here it unpacks, to the last byte. */
-static void test_what_passes_is_unpacked_by_the_library(void **state)
+TEST(test_what_passes_is_unpacked_by_the_library)
 {
     uint32_t passed = 0;
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 5);
     for (int round = 0; round < 50000; round++) {
         uint8_t bytes[12];
@@ -94,15 +91,4 @@ static void test_what_passes_is_unpacked_by_the_library(void **state)
         msgpack_unpacked_destroy(&unpacked);
     }
     assert_true(passed > 1000);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_whole_object_is_accepted_and_nothing_else),
-        cmocka_unit_test(test_no_more_parts_than_allowed),
-        cmocka_unit_test(test_what_passes_is_unpacked_by_the_library),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

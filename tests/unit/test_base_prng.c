@@ -3,11 +3,10 @@
 #include "tests/lib/test.h"
 
 /* From the authors' splitmix64.c, whose first four values are the state. */
-static void test_seed_zero_is_spread_over_the_state(void **state)
+TEST(test_seed_zero_is_spread_over_the_state)
 {
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 0);
     assert_int_equal(prng.s[0], UINT64_C(0xe220a8397b1dcdaf));
     assert_int_equal(prng.s[1], UINT64_C(0x6e789e6aa1b965f4));
@@ -16,7 +15,7 @@ static void test_seed_zero_is_spread_over_the_state(void **state)
 }
 
 /* The first values of the authors' xoshiro256starstar.c for the state 1, 2, 3, 4. */
-static void test_values_are_those_of_the_published_generator(void **state)
+TEST(test_values_are_those_of_the_published_generator)
 {
     static const uint64_t want[] = {
         11520, 0, 1509978240, UINT64_C(1215971899390074240), UINT64_C(1216172134540287360),
@@ -25,20 +24,18 @@ static void test_values_are_those_of_the_published_generator(void **state)
         {1, 2, 3, 4}
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(want); i++) {
         assert_int_equal(prng_next(&prng), want[i]);
     }
 }
 
-static void test_one_seed_gives_one_sequence(void **state)
+TEST(test_one_seed_gives_one_sequence)
 {
     struct prng a;
     struct prng b;
     struct prng other;
     uint32_t same = 0;
 
-    (void)state;
     prng_init(&a, 42);
     prng_init(&b, 42);
     prng_init(&other, 43);
@@ -51,12 +48,11 @@ static void test_one_seed_gives_one_sequence(void **state)
     assert_int_equal(same, 0);
 }
 
-static void test_between_reaches_every_value_and_no_other(void **state)
+TEST(test_between_reaches_every_value_and_no_other)
 {
     uint32_t seen[7] = {0};
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (int i = 0; i < 7000; i++) {
         const uint64_t value = prng_between(&prng, 10, 16);
@@ -70,12 +66,11 @@ static void test_between_reaches_every_value_and_no_other(void **state)
     }
 }
 
-static void test_between_takes_ranges_of_one_and_of_all(void **state)
+TEST(test_between_takes_ranges_of_one_and_of_all)
 {
     struct prng prng;
     uint64_t both = 0;
 
-    (void)state;
     prng_init(&prng, 1);
     assert_int_equal(prng_between(&prng, 5, 5), 5);
     assert_int_equal(prng_between(&prng, UINT64_MAX, UINT64_MAX), UINT64_MAX);
@@ -84,17 +79,4 @@ static void test_between_takes_ranges_of_one_and_of_all(void **state)
         assert_true(prng_between(&prng, 1, UINT64_MAX) >= 1);
     }
     assert_int_equal(both, UINT64_MAX);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_seed_zero_is_spread_over_the_state),
-        cmocka_unit_test(test_values_are_those_of_the_published_generator),
-        cmocka_unit_test(test_one_seed_gives_one_sequence),
-        cmocka_unit_test(test_between_reaches_every_value_and_no_other),
-        cmocka_unit_test(test_between_takes_ranges_of_one_and_of_all),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,14 +6,13 @@
 
 #define BYTES 10000
 
-static void test_each_byte_is_cleared_and_copied_and_no_other(void **state)
+TEST(test_each_byte_is_cleared_and_copied_and_no_other)
 {
     static const size_t places[] = {0, 1, 4095, 4096, 4097, 8191, 8192, BYTES - 1};
     static const char zeros[BYTES];
     static char source[BYTES + 1];
     static char target[BYTES + 1];
 
-    (void)state;
     source[BYTES] = 's';
     target[BYTES] = 't';
     for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
@@ -28,13 +27,4 @@ static void test_each_byte_is_cleared_and_copied_and_no_other(void **state)
     assert_memory_equal(source, zeros, BYTES);
     assert_int_equal(source[BYTES], 's');
     assert_int_equal(target[BYTES], 't');
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_byte_is_cleared_and_copied_and_no_other),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

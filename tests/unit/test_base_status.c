@@ -5,22 +5,20 @@
 #include "base/text.h"
 #include "tests/lib/test.h"
 
-static void test_err_says_what_happened(void **state)
+TEST(test_err_says_what_happened)
 {
     struct err err;
     const enum status status = ERR(&err, TIMEOUT, "no answer from \"%s\" in %d ms", "n2", 500);
 
-    (void)state;
     assert_int_equal(status, STATUS_TIMEOUT);
     assert_int_equal(err.status, STATUS_TIMEOUT);
     assert_string_equal(err.text, "no answer from \"n2\" in 500 ms");
 }
 
-static void test_context_goes_before_the_text(void **state)
+TEST(test_context_goes_before_the_text)
 {
     struct err err;
 
-    (void)state;
     (void)ERR(&err, IO, "disk is gone");
     err_add_context(&err, "could not save \"%s\"", "vote");
     err_add_context(&err, "term %d", 7);
@@ -28,23 +26,21 @@ static void test_context_goes_before_the_text(void **state)
     assert_int_equal(err.status, STATUS_IO);
 }
 
-static void test_err_may_be_made_of_its_own_text(void **state)
+TEST(test_err_may_be_made_of_its_own_text)
 {
     struct err err;
 
-    (void)state;
     (void)ERR(&err, IO, "disk is gone");
     (void)ERR(&err, FULL, "rather: %s", err.text);
     assert_string_equal(err.text, "rather: disk is gone");
     assert_int_equal(err.status, STATUS_FULL);
 }
 
-static void test_a_long_text_keeps_its_remedy(void **state)
+TEST(test_a_long_text_keeps_its_remedy)
 {
     char longer[2 * sizeof((struct err *)0)->text];
     struct err err;
 
-    (void)state;
     memset(longer, 'x', sizeof longer);
     longer[sizeof longer - 1] = '\0';
     (void)ERR(&err, INVALID, "\"%s\" is no directory: make it", longer);
@@ -55,16 +51,4 @@ static void test_a_long_text_keeps_its_remedy(void **state)
     assert_true(text_ends_with(err.text, ": make it"));
     (void)ERR(&err, INVALID, "one\ntwo");
     assert_string_equal(err.text, "one\ntwo");
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_err_says_what_happened),
-        cmocka_unit_test(test_context_goes_before_the_text),
-        cmocka_unit_test(test_err_may_be_made_of_its_own_text),
-        cmocka_unit_test(test_a_long_text_keeps_its_remedy),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

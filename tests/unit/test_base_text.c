@@ -4,12 +4,11 @@
 
 #include "tests/lib/test.h"
 
-static void test_builder_joins_what_it_is_given(void **state)
+TEST(test_builder_joins_what_it_is_given)
 {
     char data[32];
     struct text text;
 
-    (void)state;
     text_init(&text, data, sizeof data);
     assert_string_equal(data, "");
     text_add(&text, "node ");
@@ -21,11 +20,10 @@ static void test_builder_joins_what_it_is_given(void **state)
 }
 
 /* One room after the other: what fits exactly is whole, one byte less is an overflow. */
-static void test_builder_keeps_what_fits_and_remembers_the_rest(void **state)
+TEST(test_builder_keeps_what_fits_and_remembers_the_rest)
 {
     static const char want[] = "abcdef";
 
-    (void)state;
     for (size_t size = 1; size <= sizeof want + 1; size++) {
         const size_t kept = size - 1 < 6 ? size - 1 : 6;
         char by_add[16];
@@ -51,12 +49,11 @@ static void test_builder_keeps_what_fits_and_remembers_the_rest(void **state)
     }
 }
 
-static void test_nothing_is_added_behind_a_gap(void **state)
+TEST(test_nothing_is_added_behind_a_gap)
 {
     char data[8];
     struct text text;
 
-    (void)state;
     text_init(&text, data, sizeof data);
     text_add(&text, "12345");
     text_add(&text, "6789");
@@ -67,12 +64,11 @@ static void test_nothing_is_added_behind_a_gap(void **state)
     assert_true(text_overflowed(&text));
 }
 
-static void test_adding_nothing_to_a_full_builder_is_no_overflow(void **state)
+TEST(test_adding_nothing_to_a_full_builder_is_no_overflow)
 {
     char data[4];
     struct text text;
 
-    (void)state;
     text_init(&text, data, sizeof data);
     text_add(&text, "123");
     text_add(&text, "");
@@ -80,11 +76,10 @@ static void test_adding_nothing_to_a_full_builder_is_no_overflow(void **state)
     assert_false(text_overflowed(&text));
 }
 
-static void test_copy_takes_all_or_nothing(void **state)
+TEST(test_copy_takes_all_or_nothing)
 {
     char target[4];
 
-    (void)state;
     assert_true(text_copy(target, sizeof target, "abc"));
     assert_string_equal(target, "abc");
     assert_false(text_copy(target, sizeof target, "abcd"));
@@ -93,11 +88,10 @@ static void test_copy_takes_all_or_nothing(void **state)
     assert_false(text_copy(target, 1, "a"));
 }
 
-static void test_copy_cut_cuts_at_the_end(void **state)
+TEST(test_copy_cut_cuts_at_the_end)
 {
     char target[4];
 
-    (void)state;
     text_copy_cut(target, sizeof target, "ab");
     assert_string_equal(target, "ab");
     text_copy_cut(target, sizeof target, "abc");
@@ -108,7 +102,7 @@ static void test_copy_cut_cuts_at_the_end(void **state)
     assert_string_equal(target, "");
 }
 
-static void test_comparisons(void **state)
+TEST(test_comparisons)
 {
     static const struct {
         const char *a;
@@ -131,7 +125,6 @@ static void test_comparisons(void **state)
         {"\xc4",    "\xe4",    false, false, false, false}, /* Only ASCII has a case here. */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(text_equal(cases[i].a, cases[i].b), cases[i].equal);
         assert_int_equal(text_equal_nocase(cases[i].a, cases[i].b), cases[i].nocase);
@@ -140,7 +133,7 @@ static void test_comparisons(void **state)
     }
 }
 
-static void test_names_that_were_mistyped_are_near(void **state)
+TEST(test_names_that_were_mistyped_are_near)
 {
     static const struct {
         const char *typed;
@@ -160,7 +153,6 @@ static void test_names_that_were_mistyped_are_near(void **state)
         {"scope",      "name",       false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(text_is_near(cases[i].typed, cases[i].name), cases[i].near);
     }
@@ -174,12 +166,11 @@ static void assert_short(size_t size, const char *source, const char *wanted)
     assert_string_equal(target, wanted);
 }
 
-static void test_copy_short_leaves_out_whole_clauses(void **state)
+TEST(test_copy_short_leaves_out_whole_clauses)
 {
     static const char said[] = "Switchover failed: the archive would lose WAL, because 14 "
                                "segments wait for it: repair archive_command";
 
-    (void)state;
     assert_short(sizeof said, said, said);
     assert_short(
         sizeof said - 1, said,
@@ -187,21 +178,19 @@ static void test_copy_short_leaves_out_whole_clauses(void **state)
     assert_short(70, said, "Switchover failed: the archive would lose WAL, [...]");
 }
 
-static void test_copy_short_keeps_both_ends_of_one_long_clause(void **state)
+TEST(test_copy_short_keeps_both_ends_of_one_long_clause)
 {
-    (void)state;
     assert_short(32, "one two three four five six seven eight nine", "one two [...] eight nine");
     assert_short(14, "/1234567890/abc", "/123[...]/abc");
     assert_short(12, "äöüäöüäöü", "ä[...]ü");
     assert_short(4, "12345", "123");
 }
 
-static void test_copy_short_never_runs_over_and_always_tells_of_a_gap(void **state)
+TEST(test_copy_short_never_runs_over_and_always_tells_of_a_gap)
 {
     static const char said[] = "a: b, \"x y\"; /a/long/path/without/any/blank/in/it. Ä ö, ü: z ";
     char target[sizeof said + 1];
 
-    (void)state;
     for (size_t size = 12; size < sizeof said; size++) {
         memset(target, '#', sizeof target);
         text_copy_short(target, size, said);
@@ -211,44 +200,21 @@ static void test_copy_short_never_runs_over_and_always_tells_of_a_gap(void **sta
     }
 }
 
-static void test_a_line_break_in_a_name_neither_cuts_a_sentence_nor_adds_a_line(void **state)
+TEST(test_a_line_break_in_a_name_neither_cuts_a_sentence_nor_adds_a_line)
 {
     static const char said[] = "FATAL:  database \"a\nb\" does not exist\nLOCATION:  there";
     char target[64];
 
-    (void)state;
     text_print(target, sizeof target, "%.*s; make it", (int)text_line_length(said), said);
     assert_string_equal(target, "FATAL:  database \"a b\" does not exist; make it");
     assert_int_equal(text_line_length("one \" quote\nmore"), strlen("one \" quote"));
     assert_int_equal(text_line_length("no end"), strlen("no end"));
 }
 
-static void test_flatten_also_removes_the_controls_of_two_bytes(void **state)
+TEST(test_flatten_also_removes_the_controls_of_two_bytes)
 {
     char name[] = "a\xc2\x9b[\xc2\xa7`\xc2";
 
-    (void)state;
     text_flatten(name);
     assert_string_equal(name, "a  [\xc2\xa7`\xc2");
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_builder_joins_what_it_is_given),
-        cmocka_unit_test(test_builder_keeps_what_fits_and_remembers_the_rest),
-        cmocka_unit_test(test_nothing_is_added_behind_a_gap),
-        cmocka_unit_test(test_adding_nothing_to_a_full_builder_is_no_overflow),
-        cmocka_unit_test(test_copy_takes_all_or_nothing),
-        cmocka_unit_test(test_copy_cut_cuts_at_the_end),
-        cmocka_unit_test(test_comparisons),
-        cmocka_unit_test(test_flatten_also_removes_the_controls_of_two_bytes),
-        cmocka_unit_test(test_names_that_were_mistyped_are_near),
-        cmocka_unit_test(test_copy_short_leaves_out_whole_clauses),
-        cmocka_unit_test(test_copy_short_keeps_both_ends_of_one_long_clause),
-        cmocka_unit_test(test_copy_short_never_runs_over_and_always_tells_of_a_gap),
-        cmocka_unit_test(test_a_line_break_in_a_name_neither_cuts_a_sentence_nor_adds_a_line),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

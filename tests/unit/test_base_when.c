@@ -13,7 +13,7 @@ static const char *format(const struct when *when)
     return out;
 }
 
-static void test_times_are_understood_as_people_write_them(void **state)
+TEST(test_times_are_understood_as_people_write_them)
 {
     static const struct {
         const char *typed;
@@ -38,7 +38,6 @@ static void test_times_are_understood_as_people_write_them(void **state)
         {"03:00:05-08:00",                   "0000-00-00T03:00:05-08:00",        false, true },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct when when;
 
@@ -51,7 +50,7 @@ static void test_times_are_understood_as_people_write_them(void **state)
     }
 }
 
-static void test_what_is_wrong_or_ambiguous_is_refused(void **state)
+TEST(test_what_is_wrong_or_ambiguous_is_refused)
 {
     static const char *const cases[] = {
         "tomorrow",
@@ -87,7 +86,6 @@ static void test_what_is_wrong_or_ambiguous_is_refused(void **state)
         "+02:00",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct when when;
 
@@ -97,7 +95,7 @@ static void test_what_is_wrong_or_ambiguous_is_refused(void **state)
     }
 }
 
-static void test_milliseconds_count_from_1970(void **state)
+TEST(test_milliseconds_count_from_1970)
 {
     static const struct {
         const char *want;
@@ -112,7 +110,6 @@ static void test_milliseconds_count_from_1970(void **state)
         {"2100-03-01T00:00:00+00:00",        4107542400000, 0   },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct when when;
 
@@ -125,7 +122,7 @@ static void test_milliseconds_count_from_1970(void **state)
     }
 }
 
-static void test_a_time_is_printed_as_programs_know_it(void **state)
+TEST(test_a_time_is_printed_as_programs_know_it)
 {
     static const struct {
         uint64_t wall_ms;
@@ -140,19 +137,17 @@ static void test_a_time_is_printed_as_programs_know_it(void **state)
     };
     char text[WHEN_SIZE];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         when_print(cases[i].wall_ms, cases[i].separator, text);
         assert_string_equal(text, cases[i].want);
     }
 }
 
-static void test_no_time_is_before_1970(void **state)
+TEST(test_no_time_is_before_1970)
 {
     static const char *const cases[] = {
         "1969-12-31T23:00:00Z", "1970-01-01T00:00:00+01:00", "0001-01-01 00:00 UTC"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct when when;
         uint64_t wall_ms;
@@ -163,12 +158,11 @@ static void test_no_time_is_before_1970(void **state)
 }
 
 /* Every day of 400 years, which is when the calendar repeats. */
-static void test_every_day_follows_the_one_before(void **state)
+TEST(test_every_day_follows_the_one_before)
 {
     const uint64_t day_ms = 86400000;
     struct when before = {0};
 
-    (void)state;
     for (uint64_t day = 0; day < 146097; day++) {
         struct when when;
         uint64_t again;
@@ -181,18 +175,4 @@ static void test_every_day_follows_the_one_before(void **state)
     assert_int_equal(before.year, 2369);
     assert_int_equal(before.month, 12);
     assert_int_equal(before.day, 31);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_times_are_understood_as_people_write_them),
-        cmocka_unit_test(test_what_is_wrong_or_ambiguous_is_refused),
-        cmocka_unit_test(test_milliseconds_count_from_1970),
-        cmocka_unit_test(test_a_time_is_printed_as_programs_know_it),
-        cmocka_unit_test(test_no_time_is_before_1970),
-        cmocka_unit_test(test_every_day_follows_the_one_before),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,7 +14,7 @@ static enum status prepare(const char *text)
     return sql_file_prepare(sql, &err);
 }
 
-static void test_what_a_server_takes_stays_as_it_is(void **state)
+TEST(test_what_a_server_takes_stays_as_it_is)
 {
     static const char *const files[] = {
         "SELECT 'a' ~ '\\d', 'C:\\', 'it''s \\'",
@@ -27,16 +27,14 @@ static void test_what_a_server_takes_stays_as_it_is(void **state)
         "\xef\xbb\xbfSELECT 'gr\xc3\xbcn' AS gr\xc3\xbcn; -- \xe2\x82\xac\r\n",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
         test_ok(prepare(files[i]), &err);
         assert_string_equal(sql, files[i]);
     }
 }
 
-static void test_a_comment_may_have_another_encoding(void **state)
+TEST(test_a_comment_may_have_another_encoding)
 {
-    (void)state;
     test_ok(
         prepare("-- Pr\xfc"
                 "fung \xe9\nSELECT /* \xc3*/ true"),
@@ -44,7 +42,7 @@ static void test_a_comment_may_have_another_encoding(void **state)
     assert_string_equal(sql, "-- Pr fung  \nSELECT /*  */ true");
 }
 
-static void test_what_no_server_takes_is_refused_with_its_line(void **state)
+TEST(test_what_no_server_takes_is_refused_with_its_line)
 {
     static const char *const files[][2] = {
         {"SELECT 1;\r\n\\set ON_ERROR_STOP on\r\n", "line 2 has a backslash"       },
@@ -59,20 +57,8 @@ static void test_what_no_server_takes_is_refused_with_its_line(void **state)
         {"\xef\xbb\xbf",                            "no statement"                 },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
         assert_int_equal(prepare(files[i][0]), STATUS_INVALID);
         assert_non_null(strstr(err.text, files[i][1]));
     }
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_a_server_takes_stays_as_it_is),
-        cmocka_unit_test(test_a_comment_may_have_another_encoding),
-        cmocka_unit_test(test_what_no_server_takes_is_refused_with_its_line),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

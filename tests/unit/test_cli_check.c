@@ -22,17 +22,18 @@ struct fixture {
     struct check check;
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    *state = calloc(1, sizeof(struct fixture));
-    return *state == NULL;
+    test_state = calloc(1, sizeof(struct fixture));
+    assert_non_null(test_state);
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    free(*state);
-    return 0;
+    free(test_state);
 }
+
+AROUND_ALL_TESTS(set_up, tear_down);
 
 static void begin(struct fixture *fixture)
 {
@@ -77,9 +78,49 @@ static const struct node *expect_code(struct fixture *fixture, const char *code,
     return found;
 }
 
-static void test_lines_say_what_is_wrong_and_what_helps(void **state)
+static struct node *parse_changed(
+    struct fixture *fixture, const char *json, const char *from, const char *to)
 {
-    struct fixture *fixture = *state;
+    const char *at = from == NULL ? NULL : strstr(json, from);
+    struct node *root = NULL;
+    struct text text;
+    struct err err = {.text = ""};
+
+    text_init(&text, fixture->text, sizeof fixture->text);
+    if (at != NULL) {
+        text_add_bytes(&text, json, (size_t)(at - json));
+        text_add(&text, to);
+        text_add(&text, at + strlen(from));
+    } else {
+        assert_null(from);
+        text_add(&text, json);
+    }
+    if (tree_json_parse(&fixture->tree, fixture->text, text.length, &root, &err) != STATUS_OK) {
+        fail_msg("%s", err.text);
+    }
+    return root;
+}
+
+TEST_WITH(test_votes_of_nodes_that_were_stopped_come_back_with_them, set_up, tear_down)
+{
+    struct fixture *fixture = test_state;
+    struct check_member members[] = {{.name = "n1"}, {.name = "n2"}};
+    const struct node *cluster;
+
+    begin(fixture);
+    cluster = parse_changed(
+        fixture, "{\"members\": [{\"name\": \"n1\", \"role\": \"leader\"}]}", NULL, NULL);
+    members[0].state = parse_changed(
+        fixture, "{\"members\": [{\"name\": \"n1\", \"voter\": true}, {\"name\": \"n2\"}]}", NULL,
+        NULL);
+    check_cluster(&fixture->check, cluster, members, 2, 2, "n1");
+    assert_non_null(strstr(print(fixture), "they become voters again"));
+    assert_null(strstr(print(fixture), "witness"));
+}
+
+TEST(test_lines_say_what_is_wrong_and_what_helps)
+{
+    struct fixture *fixture = test_state;
 
     begin(fixture);
     check_ok(&fixture->check, "names", "", "n1, n2");
@@ -97,7 +138,7 @@ static void test_lines_say_what_is_wrong_and_what_helps(void **state)
     assert_int_equal(check_worst(&fixture->check), 2);
 }
 
-static void test_a_disk_is_judged_by_its_part_and_its_size(void **state)
+TEST(test_a_disk_is_judged_by_its_part_and_its_size)
 {
     static const struct {
         uint64_t free_gib;
@@ -113,7 +154,7 @@ static void test_a_disk_is_judged_by_its_part_and_its_size(void **state)
         {400, 10000, CHECK_OK     },
         {0,   0,     CHECK_OK     }, /* A file system without a size. */
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct machine machine = {
@@ -130,7 +171,7 @@ static void test_a_disk_is_judged_by_its_part_and_its_size(void **state)
     }
 }
 
-static void test_a_certificate_warns_a_month_before_its_end(void **state)
+TEST(test_a_certificate_warns_a_month_before_its_end)
 {
     static const struct {
         uint64_t ends_ms;
@@ -143,7 +184,7 @@ static void test_a_certificate_warns_a_month_before_its_end(void **state)
         {NOW_MS - 3 * DAY_MS,  CHECK_WRONG,   "expired 3 days ago"         },
         {0,                    CHECK_WRONG,   "cannot be read"             },
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct machine machine = {
@@ -177,29 +218,6 @@ static const char healthy_state[] =
     "\"certificates\": []}, \"members\": ["
     "{\"name\": \"n1\", \"voter\": true}, {\"name\": \"n2\", \"voter\": true},"
     "{\"name\": \"n3\", \"voter\": true}]}";
-
-static struct node *parse_changed(
-    struct fixture *fixture, const char *json, const char *from, const char *to)
-{
-    const char *at = from == NULL ? NULL : strstr(json, from);
-    struct node *root = NULL;
-    struct text text;
-    struct err err = {.text = ""};
-
-    text_init(&text, fixture->text, sizeof fixture->text);
-    if (at != NULL) {
-        text_add_bytes(&text, json, (size_t)(at - json));
-        text_add(&text, to);
-        text_add(&text, at + strlen(from));
-    } else {
-        assert_null(from);
-        text_add(&text, json);
-    }
-    if (tree_json_parse(&fixture->tree, fixture->text, text.length, &root, &err) != STATUS_OK) {
-        fail_msg("%s", err.text);
-    }
-    return root;
-}
 
 enum {
     CLUSTER,
@@ -236,9 +254,9 @@ static void check_changed(struct fixture *fixture, int where, const char *from, 
     check_cluster(&fixture->check, cluster, members, 3, 3, "n1");
 }
 
-static void test_a_healthy_cluster_is_ok(void **state)
+TEST(test_a_healthy_cluster_is_ok)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     check_changed(fixture, CLUSTER, NULL, NULL);
     if (check_worst(&fixture->check) != CHECK_OK) {
@@ -246,7 +264,7 @@ static void test_a_healthy_cluster_is_ok(void **state)
     }
 }
 
-static void test_each_fault_of_a_cluster_has_its_line(void **state)
+TEST(test_each_fault_of_a_cluster_has_its_line)
 {
     static const char without_n1[] =
         "{\"name\": \"n1\", \"role\": \"leader\", \"state\": \"running\"},";
@@ -290,7 +308,7 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
          "\"error\": \"Read-only file system\", \"free_bytes\": 50",                                                                           CHECK_WRONG,
          "nothing can be written to pg_wal: Read-only"                                                                                                                                                     },
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         check_changed(fixture, cases[i].where, cases[i].from, cases[i].to);
@@ -309,32 +327,15 @@ static void test_each_fault_of_a_cluster_has_its_line(void **state)
     assert_non_null(strstr(print(fixture), "delete it from raft.partner_addrs"));
 }
 
-static void test_another_revision_of_the_same_version_is_told(void **state)
+TEST(test_another_revision_of_the_same_version_is_told)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     check_changed(fixture, STATE_OF_N2, "\"time_ms\"", "\"revision\": \"1e23456\", \"time_ms\"");
     expect(fixture, CHECK_WARNING, "n1 has 0.1.0, n2 has 0.1.0+1e23456");
 }
 
-static void test_votes_of_nodes_that_were_stopped_come_back_with_them(void **state)
-{
-    struct fixture *fixture = *state;
-    struct check_member members[] = {{.name = "n1"}, {.name = "n2"}};
-    const struct node *cluster;
-
-    begin(fixture);
-    cluster = parse_changed(
-        fixture, "{\"members\": [{\"name\": \"n1\", \"role\": \"leader\"}]}", NULL, NULL);
-    members[0].state = parse_changed(
-        fixture, "{\"members\": [{\"name\": \"n1\", \"voter\": true}, {\"name\": \"n2\"}]}", NULL,
-        NULL);
-    check_cluster(&fixture->check, cluster, members, 2, 2, "n1");
-    assert_non_null(strstr(print(fixture), "they become voters again"));
-    assert_null(strstr(print(fixture), "witness"));
-}
-
-static void test_commits_on_fewer_nodes_than_may_be_lost_are_told(void **state)
+TEST(test_commits_on_fewer_nodes_than_may_be_lost_are_told)
 {
     static const struct {
         const char *role;
@@ -347,7 +348,7 @@ static void test_commits_on_fewer_nodes_than_may_be_lost_are_told(void **state)
         {"replica",        "{}",                                  "0 ok\n"                  },
         {"replica",        "{\"synchronous_mode_strict\": true}", "synchronous_mode=quorum" },
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct check_member n1 = {.name = "n1"};
@@ -368,9 +369,9 @@ static void test_commits_on_fewer_nodes_than_may_be_lost_are_told(void **state)
     }
 }
 
-static void test_nodes_that_still_look_for_each_other_are_not_blamed(void **state)
+TEST(test_nodes_that_still_look_for_each_other_are_not_blamed)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     struct check_member member = {.name = "n1", .here_wall_ms = NOW_MS};
     const struct node *cluster;
 
@@ -386,7 +387,7 @@ static void test_nodes_that_still_look_for_each_other_are_not_blamed(void **stat
         print(fixture), "1 wrong, 2 ok\nwrong    primary      no majority [no_quorum]\n");
 }
 
-static void test_a_member_that_haproxy_does_not_know_is_named(void **state)
+TEST(test_a_member_that_haproxy_does_not_know_is_named)
 {
 #define ASK "option httpchk\n"
     static const struct {
@@ -400,7 +401,7 @@ static void test_a_member_that_haproxy_does_not_know_is_named(void **state)
         {"option tcp-check\nserver 10.0.0.1:5432 10.0.0.2:5432",
          "1 warning, 0 ok\nwarning  HAProxy"                                                            },
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         begin(fixture);
@@ -417,9 +418,9 @@ static void test_a_member_that_haproxy_does_not_know_is_named(void **state)
     }
 }
 
-static void test_a_name_that_another_node_has_is_found_before_the_start(void **state)
+TEST(test_a_name_that_another_node_has_is_found_before_the_start)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     struct check_member n1 = {.name = "n1"};
 
     begin(fixture);
@@ -459,9 +460,9 @@ static void expect_here(
     expect(fixture, want, part);
 }
 
-static void test_a_copied_file_is_noticed_by_its_address(void **state)
+TEST(test_a_copied_file_is_noticed_by_its_address)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     struct here here = ready();
 
     expect_here(fixture, &here, CHECK_OK, "ok");
@@ -477,9 +478,9 @@ static void test_a_copied_file_is_noticed_by_its_address(void **state)
     expect_here(fixture, &here, CHECK_WRONG, "cannot resolve the host name");
 }
 
-static void test_a_member_in_another_network_is_not_told_to_change_its_addresses(void **state)
+TEST(test_a_member_in_another_network_is_not_told_to_change_its_addresses)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     struct here here = ready();
 
     here.was_member = true;
@@ -493,9 +494,9 @@ static void test_a_member_in_another_network_is_not_told_to_change_its_addresses
     (void)expect_code(fixture, "partner_may_have_moved", "wrong");
 }
 
-static void test_what_the_first_start_would_meet_is_told_before(void **state)
+TEST(test_what_the_first_start_would_meet_is_told_before)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     struct here here = ready();
 
     here.ports[1].is_taken = true;
@@ -515,9 +516,9 @@ static void test_what_the_first_start_would_meet_is_told_before(void **state)
     expect_here(fixture, &here, CHECK_WARNING, "takes 80 ms");
 }
 
-static void test_a_database_that_is_there_must_fit(void **state)
+TEST(test_a_database_that_is_there_must_fit)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     struct here here = ready();
 
     here.has_other_files = true;
@@ -538,9 +539,9 @@ static void test_a_database_that_is_there_must_fit(void **state)
     expect_here(fixture, &here, CHECK_OK, "ok");
 }
 
-static void test_the_first_database_needs_right_parameters(void **state)
+TEST(test_the_first_database_needs_right_parameters)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     struct here here = ready();
 
     here.complaint_count = 1;
@@ -551,7 +552,7 @@ static void test_the_first_database_needs_right_parameters(void **state)
     expect_here(fixture, &here, CHECK_OK, "ok");
 }
 
-static void test_a_login_tells_what_a_failover_would_need(void **state)
+TEST(test_a_login_tells_what_a_failover_would_need)
 {
     static const struct {
         bool replicates;
@@ -565,7 +566,7 @@ static void test_a_login_tells_what_a_failover_would_need(void **state)
         {false, SQL_FAILURE_AUTH,     CHECK_WARNING, "needs them for pg_rewind"               },
         {true,  SQL_FAILURE_TIMEOUT,  CHECK_WRONG,   "postgresql.listen"                      },
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct here_login login = {
@@ -603,7 +604,7 @@ static void test_a_login_tells_what_a_failover_would_need(void **state)
     expect(fixture, CHECK_WARNING, "run `pgbatonctl secrets repair`");
 }
 
-static void test_the_silence_that_changes_the_primary_is_told_beside_the_longest_one(void **state)
+TEST(test_the_silence_that_changes_the_primary_is_told_beside_the_longest_one)
 {
     static const struct {
         const char *role;
@@ -618,7 +619,7 @@ static void test_the_silence_that_changes_the_primary_is_told_beside_the_longest
         {"quorum_standby", "{\"strict_reads\": true}", "has not responded for 1 s"              },
     };
     static const unsigned silences_ms[] = {200, 9000, 700}; /* The second node was cut off. */
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct check_member members[ARRAY_SIZE(silences_ms)] = {0};
@@ -643,9 +644,9 @@ static void test_the_silence_that_changes_the_primary_is_told_beside_the_longest
     }
 }
 
-static void test_a_pgbouncer_must_take_commands(void **state)
+TEST(test_a_pgbouncer_must_take_commands)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     begin(fixture);
     check_pgbouncer(&fixture->check, "/run/pg", "transaction", "");
@@ -657,9 +658,9 @@ static void test_a_pgbouncer_must_take_commands(void **state)
     expect(fixture, CHECK_WARNING, "admin access needed");
 }
 
-static void test_clients_that_wait_in_pgbouncer_are_told(void **state)
+TEST(test_clients_that_wait_in_pgbouncer_are_told)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     begin(fixture);
     check_pool_wait(&fixture->check, "/run", 2);
@@ -668,9 +669,9 @@ static void test_clients_that_wait_in_pgbouncer_are_told(void **state)
     expect(fixture, CHECK_WRONG, "has been waiting for 30 s, so PgBouncer is paused");
 }
 
-static void test_a_container_gets_no_advice_for_systemd(void **state)
+TEST(test_a_container_gets_no_advice_for_systemd)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     begin(fixture);
     fixture->check.in_container = true;
@@ -680,7 +681,7 @@ static void test_a_container_gets_no_advice_for_systemd(void **state)
     expect(fixture, CHECK_WRONG, "and `docker logs CONTAINER` there");
 }
 
-static void test_a_pgbouncer_must_notice_a_lost_primary(void **state)
+TEST(test_a_pgbouncer_must_notice_a_lost_primary)
 {
     static const struct here_keepalives quick[] = {
         {true, 1, 0,    5 },
@@ -695,7 +696,7 @@ static void test_a_pgbouncer_must_notice_a_lost_primary(void **state)
         {{true, 1, 0, 15},     "tcp_retries2 = 5"       },
         {{true, 1, 600000, 5}, "remove tcp_user_timeout"},
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(quick); i++) {
         begin(fixture);
@@ -710,9 +711,9 @@ static void test_a_pgbouncer_must_notice_a_lost_primary(void **state)
     }
 }
 
-static void test_what_years_do_to_databases_has_its_lines(void **state)
+TEST(test_what_years_do_to_databases_has_its_lines)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     char query[DATABASES_QUERY_SIZE];
     struct finding one;
     struct text text;
@@ -743,9 +744,9 @@ static void test_what_years_do_to_databases_has_its_lines(void **state)
     "{\"code\": \"" code "\", \"level\": \"" level "\", \"member\": \"n2\", \"text\": \"t\"" more \
     "}"
 
-static void test_each_finding_of_a_daemon_has_its_line_and_its_level(void **state)
+TEST(test_each_finding_of_a_daemon_has_its_line_and_its_level)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     check_changed(
         fixture, CLUSTER, "\"scope\"",
@@ -761,9 +762,9 @@ static void test_each_finding_of_a_daemon_has_its_line_and_its_level(void **stat
     assert_int_equal(check_worst(&fixture->check), CHECK_OK);
 }
 
-static void test_what_both_find_is_one_line_with_the_old_exit_status(void **state)
+TEST(test_what_both_find_is_one_line_with_the_old_exit_status)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     check_changed(fixture, CLUSTER, "\"scope\"", TOLD(ITEM("clock_not_kept", "note", "")));
     check_find(&fixture->check, "machine", "n2", FINDING_CLOCK_NOT_KEPT);
@@ -772,9 +773,9 @@ static void test_what_both_find_is_one_line_with_the_old_exit_status(void **stat
     assert_int_equal(check_worst(&fixture->check), CHECK_WARNING);
 }
 
-static void test_an_accepted_finding_is_a_note_unless_clients_are_not_served(void **state)
+TEST(test_an_accepted_finding_is_a_note_unless_clients_are_not_served)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     begin(fixture);
     check_find(&fixture->check, "machine", "n1", FINDING_WATCHDOG_MISSING);
@@ -791,9 +792,9 @@ static void test_an_accepted_finding_is_a_note_unless_clients_are_not_served(voi
     (void)expect_code(fixture, "health_checks_find_none", "wrong");
 }
 
-static void test_a_missing_tickle_is_a_note(void **state)
+TEST(test_a_missing_tickle_is_a_note)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     struct check_member n1 = {.name = "n1"};
 
     begin(fixture);
@@ -807,7 +808,7 @@ static void test_a_missing_tickle_is_a_note(void **state)
     (void)expect_code(fixture, "logins_not_held", "note"); /* As with an older version. */
 }
 
-static void test_programs_that_wait_for_a_restart_are_told(void **state)
+TEST(test_programs_that_wait_for_a_restart_are_told)
 {
     static const struct {
         const char *installed;
@@ -822,7 +823,7 @@ static void test_programs_that_wait_for_a_restart_are_told(void **state)
         {"postgres (PostgreSQL) 18beta1",                        180000, NULL},
         {"",                                                     150018, NULL},
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         begin(fixture);
@@ -836,7 +837,7 @@ static void test_programs_that_wait_for_a_restart_are_told(void **state)
     }
 }
 
-static void test_services_of_the_next_boot(void **state)
+TEST(test_services_of_the_next_boot)
 {
     static const struct {
         enum here_service pgbaton;
@@ -849,49 +850,11 @@ static void test_services_of_the_next_boot(void **state)
         {HERE_SERVICE_DISABLED, NULL,            CHECK_WARNING, "systemctl enable pgbaton"         },
         {HERE_SERVICE_ENABLED,  "postgresql-17", CHECK_WARNING, "`systemctl disable postgresql-17`"},
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         begin(fixture);
         check_services(&fixture->check, cases[i].pgbaton, cases[i].postgresql);
         expect(fixture, cases[i].want, cases[i].part);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            test_votes_of_nodes_that_were_stopped_come_back_with_them, set_up, tear_down),
-        cmocka_unit_test(test_lines_say_what_is_wrong_and_what_helps),
-        cmocka_unit_test(test_a_disk_is_judged_by_its_part_and_its_size),
-        cmocka_unit_test(test_a_certificate_warns_a_month_before_its_end),
-        cmocka_unit_test(test_a_healthy_cluster_is_ok),
-        cmocka_unit_test(test_each_fault_of_a_cluster_has_its_line),
-        cmocka_unit_test(test_another_revision_of_the_same_version_is_told),
-        cmocka_unit_test(test_commits_on_fewer_nodes_than_may_be_lost_are_told),
-        cmocka_unit_test(test_nodes_that_still_look_for_each_other_are_not_blamed),
-        cmocka_unit_test(test_a_member_that_haproxy_does_not_know_is_named),
-        cmocka_unit_test(test_a_name_that_another_node_has_is_found_before_the_start),
-        cmocka_unit_test(test_a_copied_file_is_noticed_by_its_address),
-        cmocka_unit_test(test_a_member_in_another_network_is_not_told_to_change_its_addresses),
-        cmocka_unit_test(test_what_the_first_start_would_meet_is_told_before),
-        cmocka_unit_test(test_a_database_that_is_there_must_fit),
-        cmocka_unit_test(test_the_first_database_needs_right_parameters),
-        cmocka_unit_test(test_a_login_tells_what_a_failover_would_need),
-        cmocka_unit_test(test_the_silence_that_changes_the_primary_is_told_beside_the_longest_one),
-        cmocka_unit_test(test_a_pgbouncer_must_take_commands),
-        cmocka_unit_test(test_clients_that_wait_in_pgbouncer_are_told),
-        cmocka_unit_test(test_a_container_gets_no_advice_for_systemd),
-        cmocka_unit_test(test_a_pgbouncer_must_notice_a_lost_primary),
-        cmocka_unit_test(test_what_years_do_to_databases_has_its_lines),
-        cmocka_unit_test(test_each_finding_of_a_daemon_has_its_line_and_its_level),
-        cmocka_unit_test(test_what_both_find_is_one_line_with_the_old_exit_status),
-        cmocka_unit_test(test_an_accepted_finding_is_a_note_unless_clients_are_not_served),
-        cmocka_unit_test(test_a_missing_tickle_is_a_note),
-        cmocka_unit_test(test_programs_that_wait_for_a_restart_are_told),
-        cmocka_unit_test(test_services_of_the_next_boot),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
 }

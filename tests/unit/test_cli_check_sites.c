@@ -48,33 +48,29 @@ static void assert_warns(const char *site, const char *text, const char *help)
     assert_non_null(strstr(out, help));
 }
 
-static void test_a_cluster_without_sites_or_in_one_site_gets_no_line(void **state)
+TEST(test_a_cluster_without_sites_or_in_one_site_gets_no_line)
 {
-    (void)state;
     (void)checked("{\"name\": \"n1\"}, {\"name\": \"n2\"}", NULL);
     assert_int_equal(check.rows->count, 0);
     (void)checked("{\"name\": \"n1\", \"site\": \"a\"}, {\"name\": \"n2\", \"site\": \"a\"}", NULL);
     assert_int_equal(check.rows->count, 0);
 }
 
-static void test_a_member_without_a_site_is_named(void **state)
+TEST(test_a_member_without_a_site_is_named)
 {
-    (void)state;
     assert_non_null(strstr(checked(PLACED ", {\"name\": \"n3\"}", NULL), "n3"));
     assert_int_equal(check.rows->count, 1);
     assert_int_equal(check_worst(&check), CHECK_WARNING);
 }
 
-static void test_a_site_that_may_be_lost_is_ok_even_with_asynchronous_commits(void **state)
+TEST(test_a_site_that_may_be_lost_is_ok_even_with_asynchronous_commits)
 {
-    (void)state;
     assert_non_null(strstr(checked(PLACED, "\"votes\": 1, \"state\": \"risk\""), "If dc1 is lost"));
     assert_int_equal(check_worst(&check), CHECK_OK);
 }
 
-static void test_each_warning_has_its_remedy(void **state)
+TEST(test_each_warning_has_its_remedy)
 {
-    (void)state;
     assert_warns("\"votes\": 2, \"state\": \"ok\"", "dc1 has 2 of the 4 votes", "three sites");
     assert_warns("\"votes\": 3, \"state\": \"no_primary\"", "no majority", "three sites");
     assert_warns(
@@ -87,16 +83,4 @@ static void test_each_warning_has_its_remedy(void **state)
     assert_warns(
         "\"votes\": 1, \"state\": \"risk\", \"commits_wait\": true, \"help\": \"add one\"",
         "If dc1", "add one");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_cluster_without_sites_or_in_one_site_gets_no_line),
-        cmocka_unit_test(test_a_member_without_a_site_is_named),
-        cmocka_unit_test(test_a_site_that_may_be_lost_is_ok_even_with_asynchronous_commits),
-        cmocka_unit_test(test_each_warning_has_its_remedy),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@ static struct node *parse(struct tree *tree, const char *json)
     return root;
 }
 
-static void test_a_guard_that_cannot_freeze_is_named_with_what_it_costs(void **state)
+TEST(test_a_guard_that_cannot_freeze_is_named_with_what_it_costs)
 {
     static const struct {
         const char *config;
@@ -38,7 +38,6 @@ static void test_a_guard_that_cannot_freeze_is_named_with_what_it_costs(void **s
     };
     static char memory[1 << 16];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct check_member members[] = {{.name = "n1"}, {.name = "silent"}};
         char json[256];
@@ -58,13 +57,4 @@ static void test_a_guard_that_cannot_freeze_is_named_with_what_it_costs(void **s
         assert_int_equal(check.rows->count, cases[i].words != NULL);
         assert_true(cases[i].words == NULL || strstr(out, cases[i].words) != NULL);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_guard_that_cannot_freeze_is_named_with_what_it_costs),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

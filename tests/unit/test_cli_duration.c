@@ -2,7 +2,7 @@
 
 #include "tests/lib/test.h"
 
-static void test_durations_are_read_as_people_type_them(void **state)
+TEST(test_durations_are_read_as_people_type_them)
 {
     static const struct {
         const char *typed;
@@ -23,7 +23,6 @@ static void test_durations_are_read_as_people_type_them(void **state)
         {"1W",        604800000},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         uint64_t ms = 1;
 
@@ -32,7 +31,7 @@ static void test_durations_are_read_as_people_type_them(void **state)
     }
 }
 
-static void test_other_text_is_refused(void **state)
+TEST(test_other_text_is_refused)
 {
     static const char *const wrong[] = {
         "",
@@ -50,20 +49,9 @@ static void test_other_text_is_refused(void **state)
         "99999999999999999999999",
         "99999999 weeks"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         uint64_t ms;
 
         assert_false(duration_parse(wrong[i], &ms));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_durations_are_read_as_people_type_them),
-        cmocka_unit_test(test_other_text_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,17 +14,18 @@ struct fixture {
     char out[1 << 14];
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    *state = calloc(1, sizeof(struct fixture));
-    return *state == NULL;
+    test_state = calloc(1, sizeof(struct fixture));
+    assert_non_null(test_state);
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    free(*state);
-    return 0;
+    free(test_state);
 }
+
+AROUND_ALL_TESTS(set_up, tear_down);
 
 static void start(struct fixture *fixture)
 {
@@ -53,7 +54,7 @@ static const char *print(struct fixture *fixture, const struct node *root)
     return fixture->out;
 }
 
-static void test_keys_are_sorted_at_every_level(void **state)
+TEST(test_keys_are_sorted_at_every_level)
 {
     static const struct {
         const char *json;
@@ -71,16 +72,16 @@ static void test_keys_are_sorted_at_every_level(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct node *root;
 
-        start(*state);
-        root = parse(*state, cases[i].json);
+        start(test_state);
+        root = parse(test_state, cases[i].json);
         edit_sort(root);
-        assert_string_equal(print(*state, root), cases[i].want);
+        assert_string_equal(print(test_state, root), cases[i].want);
     }
 }
 
-static void test_a_sorted_map_can_be_added_to(void **state)
+TEST(test_a_sorted_map_can_be_added_to)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     struct node *root;
 
     start(fixture);
@@ -90,19 +91,19 @@ static void test_a_sorted_map_can_be_added_to(void **state)
     assert_string_equal(print(fixture, root), "{\"a\": 3, \"b\": 1, \"c\": 2, \"z\": \"new\"}");
 }
 
-static void test_keys_without_value_are_dropped(void **state)
+TEST(test_keys_without_value_are_dropped)
 {
     struct node *root;
 
-    start(*state);
+    start(test_state);
     root = parse(
-        *state, "{\"a\": null, \"b\": {\"c\": null, \"d\": 1, \"e\": null}, \"f\": [null],"
-                " \"g\": null}");
+        test_state, "{\"a\": null, \"b\": {\"c\": null, \"d\": 1, \"e\": null}, \"f\": [null],"
+                    " \"g\": null}");
     edit_drop_nulls(root);
-    assert_string_equal(print(*state, root), "{\"b\": {\"d\": 1}, \"f\": [null]}");
+    assert_string_equal(print(test_state, root), "{\"b\": {\"d\": 1}, \"f\": [null]}");
 }
 
-static void test_values_are_set_by_their_path(void **state)
+TEST(test_values_are_set_by_their_path)
 {
     static const struct {
         const char *before;
@@ -129,7 +130,7 @@ static void test_values_are_set_by_their_path(void **state)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        struct fixture *fixture = *state;
+        struct fixture *fixture = test_state;
         struct node *root;
         struct node *holder;
 
@@ -141,12 +142,12 @@ static void test_values_are_set_by_their_path(void **state)
     }
 }
 
-static void test_paths_that_lead_nowhere_are_refused(void **state)
+TEST(test_paths_that_lead_nowhere_are_refused)
 {
     static const char *const paths[] = {
         "", ".", "a.", ".a", "a..b", "scalar.b", "list.b", "postgresql.parameters.",
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         struct node *root;
@@ -157,7 +158,7 @@ static void test_paths_that_lead_nowhere_are_refused(void **state)
     }
 }
 
-static void test_the_difference_is_as_small_as_can_be(void **state)
+TEST(test_the_difference_is_as_small_as_can_be)
 {
     static const struct {
         const char *before;
@@ -179,7 +180,7 @@ static void test_the_difference_is_as_small_as_can_be(void **state)
         {"{\"a\": {\"b\": {\"c\": 1}}, \"d\": 1}", "{\"a\": {\"b\": {\"c\": 2}}, \"d\": 2}",
          "{\"a\": {\"b\": {\"c\": 2}}, \"d\": 2}"                                                                    },
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct node *before;
@@ -198,7 +199,7 @@ static void test_the_difference_is_as_small_as_can_be(void **state)
     }
 }
 
-static void test_two_changes_are_compatible_unless_they_concern_the_same_settings(void **state)
+TEST(test_two_changes_are_compatible_unless_they_concern_the_same_settings)
 {
     static const char before[] = "{\"ttl\": 2, \"postgresql\": {\"parameters\": {\"a\": 1}}}";
     static const struct {
@@ -217,7 +218,7 @@ static void test_two_changes_are_compatible_unless_they_concern_the_same_setting
         {"{\"ttl\": 2, \"postgresql\": {\"parameters\": {\"a\": 1, \"b\": 1}}}",
          "{\"postgresql\": null}",                                                                                                 false},
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         start(fixture);
@@ -229,7 +230,7 @@ static void test_two_changes_are_compatible_unless_they_concern_the_same_setting
     }
 }
 
-static void test_what_a_file_of_a_node_overrules_is_told(void **state)
+TEST(test_what_a_file_of_a_node_overrules_is_told)
 {
     static const struct {
         const char *patch;
@@ -244,7 +245,7 @@ static void test_what_a_file_of_a_node_overrules_is_told(void **state)
         {"{\"postgresql\": {\"parameters\": {\"jit\": \"off\"}}}",             NULL                   },
         {"{\"ttl\": 20}",                                                      NULL                   },
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     const struct node *own = settings_parse(
         settings_new(),
         "postgresql: {pg_hba: [a], parameters: {work_mem: 4MB, max_connections: 100}}");
@@ -261,7 +262,7 @@ static void test_what_a_file_of_a_node_overrules_is_told(void **state)
     }
 }
 
-static void test_a_value_that_is_not_used_is_told(void **state)
+TEST(test_a_value_that_is_not_used_is_told)
 {
     static const struct {
         const char *wanted;
@@ -277,7 +278,7 @@ static void test_a_value_that_is_not_used_is_told(void **state)
         {"{\"owner\": \"shop\"}",                                          "Warning: owner"          },
         {"{\"synchronous_node_count\": 0}",                                NULL                      },
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct text text;
@@ -293,21 +294,4 @@ static void test_a_value_that_is_not_used_is_told(void **state)
             assert_non_null(strstr(fixture->out, cases[i].told));
         }
     }
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_keys_are_sorted_at_every_level),
-        cmocka_unit_test(test_a_sorted_map_can_be_added_to),
-        cmocka_unit_test(test_keys_without_value_are_dropped),
-        cmocka_unit_test(test_values_are_set_by_their_path),
-        cmocka_unit_test(test_paths_that_lead_nowhere_are_refused),
-        cmocka_unit_test(test_the_difference_is_as_small_as_can_be),
-        cmocka_unit_test(test_two_changes_are_compatible_unless_they_concern_the_same_settings),
-        cmocka_unit_test(test_what_a_file_of_a_node_overrules_is_told),
-        cmocka_unit_test(test_a_value_that_is_not_used_is_told),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
 }

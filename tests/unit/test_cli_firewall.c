@@ -100,9 +100,8 @@ static const char *gap_of(const char *address, const char *interface)
     return said;
 }
 
-static void test_firewalld_goes_by_source_then_by_interface_then_by_default(void **state)
+TEST(test_firewalld_goes_by_source_then_by_interface_then_by_default)
 {
-    (void)state;
     have(FIREWALL_FIREWALLD, zones);
     assert_string_equal(gap_of("10.9.3.3", "eth1"), "");
     assert_string_equal(gap_of("10.0.0.3", "eth1"), "work:ports 2223 and 8008");
@@ -110,9 +109,8 @@ static void test_firewalld_goes_by_source_then_by_interface_then_by_default(void
     assert_string_equal(gap_of("10.0.0.3", "eth0"), "public:ports 2222, 2223, 5432 and 8008");
 }
 
-static void test_rich_rules_count_for_their_source_and_in_their_order(void **state)
+TEST(test_rich_rules_count_for_their_source_and_in_their_order)
 {
-    (void)state;
     have(FIREWALL_FIREWALLD, zones);
     assert_string_equal(gap_of("10.0.0.2", "eth0"), "public:ports 2223, 5432 and 8008");
     assert_string_equal(gap_of("10.0.0.8", "eth0"), "");
@@ -121,9 +119,8 @@ static void test_rich_rules_count_for_their_source_and_in_their_order(void **sta
     assert_string_equal(gap_of("fd01::2", "eth0"), "public:ports 2222, 2223, 5432 and 8008!");
 }
 
-static void test_the_first_rule_of_ufw_that_fits_decides(void **state)
+TEST(test_the_first_rule_of_ufw_that_fits_decides)
 {
-    (void)state;
     have(FIREWALL_UFW, status);
     assert_string_equal(gap_of("10.0.0.100", "eth0"), "");
     assert_string_equal(gap_of("10.8.1.1", "eth0"), "");
@@ -136,9 +133,8 @@ static void test_the_first_rule_of_ufw_that_fits_decides(void **state)
     assert_string_equal(gap_of("10.0.0.9", "eth0"), "");
 }
 
-static void test_unknown_rules_admit_nobody_and_no_firewall_everybody(void **state)
+TEST(test_unknown_rules_admit_nobody_and_no_firewall_everybody)
 {
-    (void)state;
     have(FIREWALL_FIREWALLD, "");
     assert_string_equal(gap_of("10.0.0.2", "eth0"), ":ports 2222, 2223, 5432 and 8008");
     have(FIREWALL_UFW, "");
@@ -147,7 +143,7 @@ static void test_unknown_rules_admit_nobody_and_no_firewall_everybody(void **sta
     assert_string_equal(gap_of("10.0.0.2", "eth0"), "");
 }
 
-static void test_the_commands_admit_only_the_callers_now_and_after_a_reboot(void **state)
+TEST(test_the_commands_admit_only_the_callers_now_and_after_a_reboot)
 {
     const struct firewall_gap gaps[] = {
         {.address = "10.0.0.2", .ports = {{2222, 8008}, 2}, .zone = "work"      },
@@ -156,7 +152,6 @@ static void test_the_commands_admit_only_the_callers_now_and_after_a_reboot(void
     };
     struct text text;
 
-    (void)state;
     text_init(&text, said, sizeof said);
     firewall_print_commands(FIREWALL_FIREWALLD, gaps, ARRAY_SIZE(gaps), "\n", &text);
     assert_string_equal(
@@ -192,9 +187,8 @@ static const char *ports_of(const char *settings)
     return said;
 }
 
-static void test_the_ports_are_those_of_the_settings_and_a_witness_has_no_postgresql(void **state)
+TEST(test_the_ports_are_those_of_the_settings_and_a_witness_has_no_postgresql)
 {
-    (void)state;
     assert_string_equal(
         ports_of("{\"raft\": {\"self_addr\": \"a:9000\"}, \"restapi\": {\"listen\": \"*:80\"}, "
                  "\"postgresql\": {\"listen\": \"a,b:5433\"}}"),
@@ -203,18 +197,4 @@ static void test_the_ports_are_those_of_the_settings_and_a_witness_has_no_postgr
         ports_of("{\"witness\": true, \"postgresql\": {}, "
                  "\"raft\": {\"self_addr\": \"a:9000\", \"bind_addr\": \"*:2222\"}}"),
         "ports 2222, 2223 and 8008");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_firewalld_goes_by_source_then_by_interface_then_by_default),
-        cmocka_unit_test(test_rich_rules_count_for_their_source_and_in_their_order),
-        cmocka_unit_test(test_the_first_rule_of_ufw_that_fits_decides),
-        cmocka_unit_test(test_unknown_rules_admit_nobody_and_no_firewall_everybody),
-        cmocka_unit_test(test_the_commands_admit_only_the_callers_now_and_after_a_reboot),
-        cmocka_unit_test(test_the_ports_are_those_of_the_settings_and_a_witness_has_no_postgresql),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

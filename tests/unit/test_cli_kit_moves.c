@@ -17,41 +17,25 @@ static void assert_moved(const char *text, const char *expected)
     assert_string_equal(moved, expected);
 }
 
-static void test_each_old_path_in_a_text_becomes_the_new_one(void **state)
+TEST(test_each_old_path_in_a_text_becomes_the_new_one)
 {
-    (void)state;
     assert_moved("/pg/data", "/pg/data-18");
     assert_moved("cp '/pg/data/a' /wal/b --to=/wal", "cp '/pg/data-18/a' /wal/18/b --to=/wal/18");
     assert_moved("file:///wal/a", "file:///wal/18/a");
 }
 
-static void test_a_path_that_only_looks_like_an_old_one_stays(void **state)
+TEST(test_a_path_that_only_looks_like_an_old_one_stays)
 {
-    (void)state;
     assert_moved("/wal-archive /srv/wal /walls", "/wal-archive /srv/wal /walls");
 }
 
-static void test_a_new_path_stays_even_if_it_lies_in_an_old_one(void **state)
+TEST(test_a_new_path_stays_even_if_it_lies_in_an_old_one)
 {
-    (void)state;
     assert_moved("/wal/18/a /pg/data-18", "/wal/18/a /pg/data-18");
 }
 
-static void test_only_the_configuration_leaves_a_directory_that_others_share(void **state)
+TEST(test_only_the_configuration_leaves_a_directory_that_others_share)
 {
-    (void)state;
     assert_moved(
         "/pg/a.conf /pg/conf.d/b /pg/archive", "/pg-18/a.conf /pg-18/conf.d/b /pg/archive");
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_old_path_in_a_text_becomes_the_new_one),
-        cmocka_unit_test(test_a_path_that_only_looks_like_an_old_one_stays),
-        cmocka_unit_test(test_a_new_path_stays_even_if_it_lies_in_an_old_one),
-        cmocka_unit_test(test_only_the_configuration_leaves_a_directory_that_others_share),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,17 +12,18 @@ struct fixture {
     char memory[1 << 14];
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    *state = calloc(1, sizeof(struct fixture));
-    return *state == NULL;
+    test_state = calloc(1, sizeof(struct fixture));
+    assert_non_null(test_state);
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    free(*state);
-    return 0;
+    free(test_state);
 }
+
+AROUND_ALL_TESTS(set_up, tear_down);
 
 static struct node *parse(struct fixture *fixture, const char *json)
 {
@@ -36,7 +37,7 @@ static struct node *parse(struct fixture *fixture, const char *json)
     return root;
 }
 
-static void test_roles_users_name_match_roles_members_have(void **state)
+TEST(test_roles_users_name_match_roles_members_have)
 {
     static const struct {
         const char *asked;
@@ -62,13 +63,13 @@ static void test_roles_users_name_match_roles_members_have(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_true(member_is_role(cases[i].asked));
         assert_int_equal(
-            member_has_role(parse(*state, cases[i].member), cases[i].asked), cases[i].want);
+            member_has_role(parse(test_state, cases[i].member), cases[i].asked), cases[i].want);
     }
     assert_false(member_is_role("master of the house"));
     assert_false(member_is_role(""));
 }
 
-static void test_the_nodes_say_which_member_is_no_candidate(void **state)
+TEST(test_the_nodes_say_which_member_is_no_candidate)
 {
     static const struct {
         const char *member;
@@ -82,15 +83,16 @@ static void test_the_nodes_say_which_member_is_no_candidate(void **state)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        assert_string_equal(member_why_no_candidate(parse(*state, cases[i].member)), cases[i].want);
+        assert_string_equal(
+            member_why_no_candidate(parse(test_state, cases[i].member)), cases[i].want);
     }
 }
 
-static void test_members_are_found_by_name_and_lease(void **state)
+TEST(test_members_are_found_by_name_and_lease)
 {
     const struct node *cluster = parse(
-        *state, "{\"members\": [{\"name\": \"a\", \"role\": \"replica\"},"
-                " {\"name\": \"b\", \"role\": \"leader\"}]}");
+        test_state, "{\"members\": [{\"name\": \"a\", \"role\": \"replica\"},"
+                    " {\"name\": \"b\", \"role\": \"leader\"}]}");
 
     assert_string_equal(member_field(member_find_leader(cluster), "name"), "b");
     assert_string_equal(member_field(member_find(cluster, "a"), "role"), "replica");
@@ -99,7 +101,7 @@ static void test_members_are_found_by_name_and_lease(void **state)
     assert_string_equal(member_field(NULL, "state"), "");
 }
 
-static void test_a_member_with_more_wal_is_found_while_no_primary_runs(void **state)
+TEST(test_a_member_with_more_wal_is_found_while_no_primary_runs)
 {
     static const struct {
         const char *members;
@@ -127,14 +129,14 @@ static void test_a_member_with_more_wal_is_found_while_no_primary_runs(void **st
         char json[512];
 
         (void)snprintf(json, sizeof json, "{\"members\": [%s]}", cases[i].members);
-        cluster = parse(*state, json);
+        cluster = parse(test_state, json);
         assert_string_equal(
             member_field(member_ahead_of(cluster, member_find(cluster, "a")), "name"),
             cases[i].ahead);
     }
 }
 
-static void test_answers_of_an_unexpected_shape_have_no_members(void **state)
+TEST(test_answers_of_an_unexpected_shape_have_no_members)
 {
     static const char *const cases[] = {
         "{}",
@@ -146,22 +148,9 @@ static void test_answers_of_an_unexpected_shape_have_no_members(void **state)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        const struct node *cluster = parse(*state, cases[i]);
+        const struct node *cluster = parse(test_state, cases[i]);
 
         assert_null(member_find_leader(cluster));
         assert_null(member_find(cluster, "a"));
     }
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_roles_users_name_match_roles_members_have),
-        cmocka_unit_test(test_the_nodes_say_which_member_is_no_candidate),
-        cmocka_unit_test(test_members_are_found_by_name_and_lease),
-        cmocka_unit_test(test_a_member_with_more_wal_is_found_while_no_primary_runs),
-        cmocka_unit_test(test_answers_of_an_unexpected_shape_have_no_members),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
 }

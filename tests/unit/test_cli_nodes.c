@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "tests/lib/test.h"
 
-static void test_addresses_become_the_base_of_a_url(void **state)
+TEST(test_addresses_become_the_base_of_a_url)
 {
     static const struct {
         const char *address;
@@ -25,7 +25,6 @@ static void test_addresses_become_the_base_of_a_url(void **state)
         {"http://",                      NULL                   },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char url[NODES_URL_SIZE];
         const bool ok = nodes_base(cases[i].address, "http", "8008", url);
@@ -37,12 +36,11 @@ static void test_addresses_become_the_base_of_a_url(void **state)
     }
 }
 
-static void test_an_address_that_is_too_long_is_left_out(void **state)
+TEST(test_an_address_that_is_too_long_is_left_out)
 {
     struct nodes *nodes = calloc(1, sizeof *nodes);
     char address[2 * NODES_URL_SIZE];
 
-    (void)state;
     memset(address, 'a', sizeof address - 1);
     address[sizeof address - 1] = '\0';
     nodes_add(nodes, address, "http", "8008");
@@ -52,11 +50,10 @@ static void test_an_address_that_is_too_long_is_left_out(void **state)
     free(nodes);
 }
 
-static void test_lists_are_taken_apart_and_nobody_is_asked_twice(void **state)
+TEST(test_lists_are_taken_apart_and_nobody_is_asked_twice)
 {
     struct nodes *nodes = calloc(1, sizeof *nodes);
 
-    (void)state;
     nodes_add_list(nodes, "http://a:1/, b,,c:3 ,http://b:8008", "http", "8008");
     assert_int_equal(nodes->count, 3);
     assert_string_equal(nodes->urls[0], "http://a:1");
@@ -65,11 +62,10 @@ static void test_lists_are_taken_apart_and_nobody_is_asked_twice(void **state)
     free(nodes);
 }
 
-static void test_the_preferred_node_comes_first_and_the_others_keep_their_order(void **state)
+TEST(test_the_preferred_node_comes_first_and_the_others_keep_their_order)
 {
     struct nodes *nodes = calloc(1, sizeof *nodes);
 
-    (void)state;
     nodes_add_list(nodes, "a,b,c", "http", "1");
     nodes_prefer(nodes, "http://c:1/patroni", "http", "1");
     assert_string_equal(nodes->urls[0], "http://c:1");
@@ -82,11 +78,10 @@ static void test_the_preferred_node_comes_first_and_the_others_keep_their_order(
     free(nodes);
 }
 
-static void test_a_full_list_takes_no_more(void **state)
+TEST(test_a_full_list_takes_no_more)
 {
     struct nodes *nodes = calloc(1, sizeof *nodes);
 
-    (void)state;
     for (unsigned i = 0; i <= NODES_MAX; i++) {
         char address[32];
         struct text text;
@@ -101,7 +96,7 @@ static void test_a_full_list_takes_no_more(void **state)
     free(nodes);
 }
 
-static void test_hosts_and_ports_are_found(void **state)
+TEST(test_hosts_and_ports_are_found)
 {
     static const struct {
         const char *address;
@@ -116,7 +111,6 @@ static void test_hosts_and_ports_are_found(void **state)
         {"http://h:1",     "h",        "h",        "1"   },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char host[32];
 
@@ -126,18 +120,4 @@ static void test_hosts_and_ports_are_found(void **state)
         assert_string_equal(host, cases[i].bare);
         assert_string_equal(nodes_port(cases[i].address, "9"), cases[i].port);
     }
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_addresses_become_the_base_of_a_url),
-        cmocka_unit_test(test_an_address_that_is_too_long_is_left_out),
-        cmocka_unit_test(test_lists_are_taken_apart_and_nobody_is_asked_twice),
-        cmocka_unit_test(test_the_preferred_node_comes_first_and_the_others_keep_their_order),
-        cmocka_unit_test(test_a_full_list_takes_no_more),
-        cmocka_unit_test(test_hosts_and_ports_are_found),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

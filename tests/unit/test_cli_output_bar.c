@@ -13,7 +13,7 @@ static const char *printed(const struct bar *bar)
     return line;
 }
 
-static void sizes_are_found_in_the_lines_of_postgresql(void **state)
+TEST(sizes_are_found_in_the_lines_of_postgresql)
 {
     static const char *const without[] = {
         "",       "waiting for checkpoint",      "0/1 tablespace", "at 0/3000028",
@@ -21,7 +21,6 @@ static void sizes_are_found_in_the_lines_of_postgresql(void **state)
     uint64_t done = 0;
     uint64_t total = 0;
 
-    (void)state;
     assert_true(bar_parse("1024/4096 kB (25%), 0/1 tablespace", &done, &total));
     assert_int_equal(done, MB);
     assert_int_equal(total, 4 * MB);
@@ -32,11 +31,10 @@ static void sizes_are_found_in_the_lines_of_postgresql(void **state)
     }
 }
 
-static void the_time_left_follows_the_recent_speed(void **state)
+TEST(the_time_left_follows_the_recent_speed)
 {
     struct bar bar = {0};
 
-    (void)state;
     bar_note(&bar, 1000, 0, 4096 * MB);
     assert_string_equal(printed(&bar), "[--------------------]   0%  0.0 of 4.0 GB");
     bar_note(&bar, 31000, 1024 * MB, 4096 * MB);
@@ -49,11 +47,10 @@ static void the_time_left_follows_the_recent_speed(void **state)
     assert_string_equal(printed(&bar), "[#####---------------]  25%  1.0 of 4.0 GB, stalled");
 }
 
-static void work_may_begin_again_or_outgrow_its_estimate(void **state)
+TEST(work_may_begin_again_or_outgrow_its_estimate)
 {
     struct bar bar = {0};
 
-    (void)state;
     bar_note(&bar, 0, 0, 0);
     assert_string_equal(printed(&bar), "[--------------------]   0%  0.0 of 0.0 kB");
     bar_note(&bar, 5000, 12 * MB, 10 * MB);
@@ -61,15 +58,4 @@ static void work_may_begin_again_or_outgrow_its_estimate(void **state)
     bar_note(&bar, 9000, MB, 10 * MB);
     bar_note(&bar, 13000, 5 * MB, 10 * MB);
     assert_string_equal(printed(&bar), "[##########----------]  50%  5.0 of 10.0 MB, 5 s left");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(sizes_are_found_in_the_lines_of_postgresql),
-        cmocka_unit_test(the_time_left_follows_the_recent_speed),
-        cmocka_unit_test(work_may_begin_again_or_outgrow_its_estimate),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

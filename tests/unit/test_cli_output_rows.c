@@ -19,17 +19,18 @@ struct fixture {
     const char *cells[1024];
 };
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    *state = calloc(1, sizeof(struct fixture));
-    return *state == NULL;
+    test_state = calloc(1, sizeof(struct fixture));
+    assert_non_null(test_state);
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    free(*state);
-    return 0;
+    free(test_state);
 }
+
+AROUND_ALL_TESTS(set_up, tear_down);
 
 static struct node *parse(struct fixture *fixture, const char *json)
 {
@@ -93,10 +94,27 @@ static const char healthy[] =
     " \"receive_lag\": 0, \"replay_lsn\": \"0/9000148\", \"replay_lag\": 0,"
     " \"lag\": \"unknown\"}]}";
 
-static void test_the_table_for_people_is_short(void **state)
+TEST(test_sites_have_a_column_and_a_forecast_each)
+{
+    static const char placed[] =
+        "{\"scope\": \"demo\", \"members\": ["
+        "{\"name\": \"n1\", \"role\": \"leader\", \"site\": \"dc1\"}, {\"name\": \"n2\"}],"
+        " \"forecast\": {\"primary\": \"n1\", \"text\": \"If n1 is lost.\","
+        " \"sites\": [{\"text\": \"If dc1 is lost.\"}]}}";
+
+    for (enum rows_form form = ROWS_PRETTY; form <= ROWS_TSV; form++) {
+        assert_non_null(strstr(render(test_state, placed, form, false), "Site"));
+        assert_non_null(strstr(render(test_state, placed, form, true), "dc1"));
+        assert_null(strstr(render(test_state, healthy, form, true), "Site"));
+    }
+    assert_non_null(strstr(
+        render(test_state, placed, ROWS_PRETTY, false), " If n1 is lost.\n If dc1 is lost.\n"));
+}
+
+TEST(test_the_table_for_people_is_short)
 {
     assert_string_equal(
-        render(*state, healthy, ROWS_PRETTY, false),
+        render(test_state, healthy, ROWS_PRETTY, false),
         "+ Cluster: demo (7415036829190013573) ---------+----+-----------+\n| Member | Host     | "
         "Role         | State     | TL | Lag in MB "
         "|\n+--------+----------+--------------+-----------+----+-----------+\n| n1     | 10.0.0.1 "
@@ -110,10 +128,10 @@ static void test_the_table_for_people_is_short(void **state)
         "before then.\n");
 }
 
-static void test_ordinary_names_fit_into_80_columns(void **state)
+TEST(test_ordinary_names_fit_into_80_columns)
 {
     const char *out = render(
-        *state,
+        test_state,
         "{\"scope\": \"orders\", " SYSTEM_IDENTIFIER ", \"members\": ["
         "{\"name\": \"postgres-1\", \"role\": \"quorum_standby\", \"state\": \"streaming\","
         " \"timeline\": 12, \"host\": \"192.168.100.101\", \"port\": 5432, \"lag\": 0,"
@@ -123,10 +141,10 @@ static void test_ordinary_names_fit_into_80_columns(void **state)
     assert_in_range(strcspn(out, "\n"), 60, 80);
 }
 
-static void test_what_is_wrong_stands_below_the_table(void **state)
+TEST(test_what_is_wrong_stands_below_the_table)
 {
     const char *out = render(
-        *state,
+        test_state,
         "{\"scope\": \"demo\", \"problem\": \"no node is primary: start \\\"n1\\\"\","
         " \"members\": [{\"name\": \"n4\", \"state\": \"creating replica\","
         " \"progress\": \"3 of 12 GB\"}, {\"name\": \"n2\", \"problem\": \"its replay is paused\"},"
@@ -145,15 +163,31 @@ static void test_what_is_wrong_stands_below_the_table(void **state)
              " n4: creating replica: 3 of 12 GB\n"));
 }
 
-static void test_a_pause_puts_a_scheduled_restart_in_doubt(void **state)
+TEST(test_a_pause_puts_a_scheduled_restart_in_doubt)
 {
     const char *out = render(
-        *state,
+        test_state,
         "{\"scope\": \"demo\", \"pause\": true, \"members\": [{\"name\": \"n1\","
         " \"scheduled_restart\": {\"schedule\": \"2026-08-01T03:00:00+00:00\"}}]}",
         ROWS_PRETTY, false);
 
     assert_non_null(strstr(out, "03:00:00+00:00\n That restart will not happen unless"));
+}
+
+TEST(test_the_holder_of_a_lock_stands_before_the_replicas_that_wait_for_it)
+{
+    static const char json[] =
+        "{\"members\": [{\"name\": \"n1\", \"role\": \"replica\"},"
+        " {\"name\": \"n2\", \"role\": \"leader\"}], \"findings\": ["
+        "{\"member\": \"n1\", \"code\": \"clients_blocked\", \"level\": \"warning\", \"text\": "
+        "\"a\"},"
+        "{\"member\": \"n2\", \"code\": \"lock_waits\", \"level\": \"warning\", \"text\": \"b\"}]}";
+    struct fixture *fixture = test_state;
+    struct text text;
+
+    text_init(&text, fixture->out, sizeof fixture->out);
+    rows_footer(parse(fixture, json), false, &text);
+    assert_string_equal(fixture->out, " n2: b [lock_waits]\n n1: a [clients_blocked]\n");
 }
 
 static const char busy[] =
@@ -169,9 +203,9 @@ static const char busy[] =
     " \"receive_lag\": \"unknown\", \"replay_lsn\": \"0/9000148\", \"replay_lag\": 0,"
     " \"tags\": {\"clonefrom\": true, \"nofailover\": true}}]}";
 
-static void test_cells_of_several_lines_stand_between_rules(void **state)
+TEST(test_cells_of_several_lines_stand_between_rules)
 {
-    const char *out = render(*state, busy, ROWS_PRETTY, true);
+    const char *out = render(test_state, busy, ROWS_PRETTY, true);
 
     assert_non_null(strstr(out, " | Receive LSN | Lag | Replay LSN | Lag | Pending restart | "));
     assert_non_null(strstr(out, " | max_connections: 100->200  | 2026-08-01T03:00:00+00:00 | "));
@@ -181,11 +215,11 @@ static void test_cells_of_several_lines_stand_between_rules(void **state)
     assert_non_null(strstr(out, " | nofailover: true |"));
 }
 
-static void test_topology_hangs_replicas_below_their_upstream(void **state)
+TEST(test_topology_hangs_replicas_below_their_upstream)
 {
     assert_string_equal(
         render(
-            *state,
+            test_state,
             "{\"scope\": \"dr\", " SYSTEM_IDENTIFIER ", \"members\": ["
             "{\"name\": \"n1\", \"role\": \"standby_leader\", \"state\": \"streaming\","
             " \"timeline\": 4, \"host\": \"10.0.0.1\", \"port\": 5432,"
@@ -228,7 +262,7 @@ static const char *names_of(struct fixture *fixture, const char *json)
     " \"tags\": {\"replicatefrom\": \"" upstream "\"}}"
 #define MEMBERS(list) "{\"scope\": \"c\", \"members\": [" list "]}"
 
-static void test_topology_keeps_every_member_whatever_the_tags_say(void **state)
+TEST(test_topology_keeps_every_member_whatever_the_tags_say)
 {
     static const struct {
         const char *json;
@@ -258,14 +292,14 @@ static void test_topology_keeps_every_member_whatever_the_tags_say(void **state)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        assert_string_equal(names_of(*state, cases[i].json), cases[i].want);
+        assert_string_equal(names_of(test_state, cases[i].json), cases[i].want);
     }
 }
 
-static void test_tsv_names_cluster_and_columns_in_full(void **state)
+TEST(test_tsv_names_cluster_and_columns_in_full)
 {
     assert_string_equal(
-        render(*state, busy, ROWS_TSV, false),
+        render(test_state, busy, ROWS_TSV, false),
         "Cluster\tMember\tHost\tRole\tState\tTL\tReceive LSN\tReceive Lag\tReplay LSN\tReplay Lag\t"
         "Pending restart\tPending restart reason\tScheduled restart\tTags\n"
         "demo\tn1\th:5432\tLeader\trunning\t4\t\t\t\t\t*\t"
@@ -274,9 +308,9 @@ static void test_tsv_names_cluster_and_columns_in_full(void **state)
         "{clonefrom: true, nofailover: true}\n");
 }
 
-static void test_json_keeps_types_and_leaves_out_what_is_empty(void **state)
+TEST(test_json_keeps_types_and_leaves_out_what_is_empty)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     const struct node *rows = rows_members(&fixture->tree, parse(fixture, busy), ROWS_JSON);
     struct text text;
     struct err err;
@@ -296,30 +330,31 @@ static void test_json_keeps_types_and_leaves_out_what_is_empty(void **state)
         " \"Tags\": {\"clonefrom\": true, \"nofailover\": true}}]");
 }
 
-static void test_extended_shows_columns_that_nobody_fills(void **state)
+TEST(test_extended_shows_columns_that_nobody_fills)
 {
     const char *out = render(
-        *state, MEMBERS("{\"name\": \"a\", \"rings\": [\"timer\", \"cgroup.kill\"]}"), ROWS_PRETTY,
-        true);
+        test_state, MEMBERS("{\"name\": \"a\", \"rings\": [\"timer\", \"cgroup.kill\"]}"),
+        ROWS_PRETTY, true);
 
     assert_non_null(strstr(
         out, "| Pending restart | Pending restart reason | Scheduled restart | Tags | Rings"));
     assert_non_null(strstr(out, "| timer, cgroup.kill |"));
-    assert_null(strstr(render(*state, MEMBERS(MEMBER("a", "leader")), ROWS_PRETTY, false), "Tags"));
+    assert_null(
+        strstr(render(test_state, MEMBERS(MEMBER("a", "leader")), ROWS_PRETTY, false), "Tags"));
 }
 
-static void test_long_reasons_are_hidden_in_tables_only(void **state)
+TEST(test_long_reasons_are_hidden_in_tables_only)
 {
     static const char json[] =
         MEMBERS("{\"name\": \"a\", \"pending_restart\": true, \"pending_restart_reason\": {\"p\":"
                 "{\"old_value\": \"12345678901234567890123456789012345678901234567890\","
                 " \"new_value\": \"1\"}}}");
 
-    assert_non_null(strstr(render(*state, json, ROWS_PRETTY, true), "p: [hidden - too long]"));
-    assert_non_null(strstr(render(*state, json, ROWS_TSV, false), "67890->1\n"));
+    assert_non_null(strstr(render(test_state, json, ROWS_PRETTY, true), "p: [hidden - too long]"));
+    assert_non_null(strstr(render(test_state, json, ROWS_TSV, false), "67890->1\n"));
 }
 
-static void test_header_tells_of_a_cluster_without_data(void **state)
+TEST(test_header_tells_of_a_cluster_without_data)
 {
     static const struct {
         const char *json;
@@ -329,7 +364,7 @@ static void test_header_tells_of_a_cluster_without_data(void **state)
         {"{\"scope\": \"c\", \"system_identifier\": null}",   " Cluster: c (uninitialized) "},
         {"{\"scope\": \"c\"}",                                " Cluster: c (uninitialized) "},
     };
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct text text;
@@ -340,10 +375,10 @@ static void test_header_tells_of_a_cluster_without_data(void **state)
     }
 }
 
-static void test_tags_that_read_as_something_else_are_quoted(void **state)
+TEST(test_tags_that_read_as_something_else_are_quoted)
 {
     const char *out = render(
-        *state,
+        test_state,
         MEMBERS("{\"name\": \"a\", \"tags\": {\"a\": \"true\", \"b\": \"it's: so\", \"c\": 7,"
                 " \"d\": [1, \"x\"], \"e\": \"plain\"}}"),
         ROWS_TSV, false);
@@ -351,9 +386,9 @@ static void test_tags_that_read_as_something_else_are_quoted(void **state)
     assert_non_null(strstr(out, "\t{a: 'true', b: 'it''s: so', c: 7, d: [1, x], e: plain}\n"));
 }
 
-static void test_the_long_history_says_when_each_primary_may_begin(void **state)
+TEST(test_the_long_history_says_when_each_primary_may_begin)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     const struct node *grants = parse(
         fixture, "{\"grants\": [{\"epoch\": 1, \"fenced\": true, \"proven\": false},"
                  " {\"epoch\": 2, \"fenced\": false, \"proven\": true, \"name\": \"n2\"},"
@@ -368,9 +403,9 @@ static void test_the_long_history_says_when_each_primary_may_begin(void **state)
     assert_null(row);
 }
 
-static void test_history_is_a_table_with_blanks_for_what_is_missing(void **state)
+TEST(test_history_is_a_table_with_blanks_for_what_is_missing)
 {
-    struct fixture *fixture = *state;
+    struct fixture *fixture = test_state;
     const struct node *history = parse(
         fixture, "[[1, 25623960, \"no recovery target specified\","
                  " \"2026-07-01T10:00:00.123456+00:00\", \"n2\"], [2, 7, \"x\"]]");
@@ -402,7 +437,7 @@ static void test_history_is_a_table_with_blanks_for_what_is_missing(void **state
                       "------+------------+\n");
 }
 
-static void test_a_tag_stays_in_its_cell_and_reads_back_as_yaml(void **state)
+TEST(test_a_tag_stays_in_its_cell_and_reads_back_as_yaml)
 {
     static const struct {
         const char *json;
@@ -430,75 +465,15 @@ static void test_a_tag_stays_in_its_cell_and_reads_back_as_yaml(void **state)
             json, sizeof json, "{\"members\": [{\"name\": \"n1\", \"tags\": {%s}}]}",
             cases[i].json);
         (void)snprintf(want, sizeof want, "\t{%s}\n", cases[i].shown);
-        assert_true(text_ends_with(render(*state, json, ROWS_TSV, false), want));
-        assert_non_null(strstr(render(*state, json, ROWS_PRETTY, true), cases[i].shown));
+        assert_true(text_ends_with(render(test_state, json, ROWS_TSV, false), want));
+        assert_non_null(strstr(render(test_state, json, ROWS_PRETTY, true), cases[i].shown));
     }
 }
 
-static void test_a_long_tag_is_shown_whole(void **state)
+TEST(test_a_long_tag_is_shown_whole)
 {
     static char json[20000];
 
     (void)snprintf(json, sizeof json, "{\"members\": [{\"tags\": {\"t\": \"x%016000dend\"}}]}", 0);
-    assert_true(text_ends_with(render(*state, json, ROWS_TSV, false), "0end}\n"));
-}
-
-static void test_sites_have_a_column_and_a_forecast_each(void **state)
-{
-    static const char placed[] =
-        "{\"scope\": \"demo\", \"members\": ["
-        "{\"name\": \"n1\", \"role\": \"leader\", \"site\": \"dc1\"}, {\"name\": \"n2\"}],"
-        " \"forecast\": {\"primary\": \"n1\", \"text\": \"If n1 is lost.\","
-        " \"sites\": [{\"text\": \"If dc1 is lost.\"}]}}";
-
-    for (enum rows_form form = ROWS_PRETTY; form <= ROWS_TSV; form++) {
-        assert_non_null(strstr(render(*state, placed, form, false), "Site"));
-        assert_non_null(strstr(render(*state, placed, form, true), "dc1"));
-        assert_null(strstr(render(*state, healthy, form, true), "Site"));
-    }
-    assert_non_null(
-        strstr(render(*state, placed, ROWS_PRETTY, false), " If n1 is lost.\n If dc1 is lost.\n"));
-}
-
-static void test_the_holder_of_a_lock_stands_before_the_replicas_that_wait_for_it(void **state)
-{
-    static const char json[] =
-        "{\"members\": [{\"name\": \"n1\", \"role\": \"replica\"},"
-        " {\"name\": \"n2\", \"role\": \"leader\"}], \"findings\": ["
-        "{\"member\": \"n1\", \"code\": \"clients_blocked\", \"level\": \"warning\", \"text\": "
-        "\"a\"},"
-        "{\"member\": \"n2\", \"code\": \"lock_waits\", \"level\": \"warning\", \"text\": \"b\"}]}";
-    struct fixture *fixture = *state;
-    struct text text;
-
-    text_init(&text, fixture->out, sizeof fixture->out);
-    rows_footer(parse(fixture, json), false, &text);
-    assert_string_equal(fixture->out, " n2: b [lock_waits]\n n1: a [clients_blocked]\n");
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sites_have_a_column_and_a_forecast_each),
-        cmocka_unit_test(test_the_table_for_people_is_short),
-        cmocka_unit_test(test_ordinary_names_fit_into_80_columns),
-        cmocka_unit_test(test_what_is_wrong_stands_below_the_table),
-        cmocka_unit_test(test_a_pause_puts_a_scheduled_restart_in_doubt),
-        cmocka_unit_test(test_the_holder_of_a_lock_stands_before_the_replicas_that_wait_for_it),
-        cmocka_unit_test(test_cells_of_several_lines_stand_between_rules),
-        cmocka_unit_test(test_topology_hangs_replicas_below_their_upstream),
-        cmocka_unit_test(test_topology_keeps_every_member_whatever_the_tags_say),
-        cmocka_unit_test(test_tsv_names_cluster_and_columns_in_full),
-        cmocka_unit_test(test_json_keeps_types_and_leaves_out_what_is_empty),
-        cmocka_unit_test(test_extended_shows_columns_that_nobody_fills),
-        cmocka_unit_test(test_long_reasons_are_hidden_in_tables_only),
-        cmocka_unit_test(test_header_tells_of_a_cluster_without_data),
-        cmocka_unit_test(test_tags_that_read_as_something_else_are_quoted),
-        cmocka_unit_test(test_the_long_history_says_when_each_primary_may_begin),
-        cmocka_unit_test(test_history_is_a_table_with_blanks_for_what_is_missing),
-        cmocka_unit_test(test_a_tag_stays_in_its_cell_and_reads_back_as_yaml),
-        cmocka_unit_test(test_a_long_tag_is_shown_whole),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
+    assert_true(text_ends_with(render(test_state, json, ROWS_TSV, false), "0end}\n"));
 }

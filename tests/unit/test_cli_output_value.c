@@ -12,7 +12,7 @@ enum {
     NUMERIC = 1700,
 };
 
-static void test_values_look_as_scripts_know_them(void **state)
+TEST(test_values_look_as_scripts_know_them)
 {
     static const struct {
         uint32_t type;
@@ -36,7 +36,6 @@ static void test_values_look_as_scripts_know_them(void **state)
         {TIMESTAMP,   "infinity",                      "infinity"                        },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char out[64];
         struct text text;
@@ -47,7 +46,7 @@ static void test_values_look_as_scripts_know_them(void **state)
     }
 }
 
-static void test_data_has_numbers_and_truth_values(void **state)
+TEST(test_data_has_numbers_and_truth_values)
 {
     static const struct {
         uint32_t type;
@@ -66,7 +65,6 @@ static void test_data_has_numbers_and_truth_values(void **state)
     char memory[4096];
     struct tree tree;
 
-    (void)state;
     tree_init(&tree, memory, sizeof memory);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct node *node = value_node(&tree, cases[i].type, cases[i].value);
@@ -75,14 +73,4 @@ static void test_data_has_numbers_and_truth_values(void **state)
         assert_int_equal(node->kind, cases[i].kind);
         assert_string_equal(node->text, cases[i].want);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_values_look_as_scripts_know_them),
-        cmocka_unit_test(test_data_has_numbers_and_truth_values),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

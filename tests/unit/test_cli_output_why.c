@@ -40,22 +40,20 @@ static const struct node *parse(const char *json)
     "{'kind':'clone','epoch':2,'time_ms':3000,'text':'earlier'},"                              \
     "{'kind':'change','epoch':2,'from_epoch':1,'time_ms':2000,'text':'first'}]"
 
-static void test_an_epoch_that_never_served_belongs_to_the_change_after_it(void **state)
+TEST(test_an_epoch_that_never_served_belongs_to_the_change_after_it)
 {
     static const char *const texts[] = {"resumed", "", "first", "second", "second", "second", ""};
     const struct node *events = parse(EVENTS);
 
-    (void)state;
     for (uint64_t epoch = 0; epoch < ARRAY_SIZE(texts); epoch++) {
         assert_string_equal(member_field(why_find(events, epoch), "text"), texts[epoch]);
     }
 }
 
-static void test_a_story_has_what_followed_and_its_texts_stay_text(void **state)
+TEST(test_a_story_has_what_followed_and_its_texts_stay_text)
 {
     const struct node *events = parse(EVENTS);
 
-    (void)state;
     why_add_story(events, why_find(events, 5), &out);
     assert_string_equal(
         printed, "Epoch 5, 1970-01-01 00:00:05 UTC: second\n"
@@ -71,24 +69,22 @@ static void test_a_story_has_what_followed_and_its_texts_stay_text(void **state)
     assert_null(strstr(printed, "replaced"));
 }
 
-static void test_failover_tells_what_the_candidate_lacks(void **state)
+TEST(test_failover_tells_what_the_candidate_lacks)
 {
     const struct node *cluster =
         parse("{'members':[],'forecast':{'candidates':[{'name':'n2','lsn':'0/1','lag_bytes':"
               "47185920},{'name':'n3','lsn':null,'lag_bytes':null}]}}");
 
-    (void)state;
     outlook_add_failover(cluster, "n3", &out);
     outlook_add_failover(cluster, "n2", &out);
     assert_string_equal(printed, "A failover to \"n2\" loses at least 45 MB of WAL.\n");
 }
 
-static void test_amounts_have_the_unit_that_fits(void **state)
+TEST(test_amounts_have_the_unit_that_fits)
 {
     static const uint64_t bytes[] = {1, 10239, 10240, UINT64_MAX};
     static const uint64_t spans_ms[] = {259, 92000, 725000, 12000000};
 
-    (void)state;
     text_init(&out, printed, sizeof printed);
     for (size_t i = 0; i < ARRAY_SIZE(bytes); i++) {
         amount_add_bytes(&out, bytes[i]);
@@ -98,16 +94,4 @@ static void test_amounts_have_the_unit_that_fits(void **state)
     }
     assert_string_equal(
         printed, "1 byte/0.25 s;10239 bytes/92.0 s;10 kB/12 min 5 s;16777216 TB/3 h 20 min;");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_epoch_that_never_served_belongs_to_the_change_after_it),
-        cmocka_unit_test(test_a_story_has_what_followed_and_its_texts_stay_text),
-        cmocka_unit_test(test_failover_tells_what_the_candidate_lacks),
-        cmocka_unit_test(test_amounts_have_the_unit_that_fits),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

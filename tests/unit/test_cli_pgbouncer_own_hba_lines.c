@@ -9,18 +9,16 @@ static const struct node *list(const char *yaml)
     return settings_parse(settings_new(), yaml);
 }
 
-static void test_only_the_type_tells_whether_a_line_needs_tls(void **state)
+TEST(test_only_the_type_tells_whether_a_line_needs_tls)
 {
-    (void)state;
     assert_false(pooling_has_line_without_tls(list("[hostssl all all samehost md5]")));
     assert_false(pooling_has_line_without_tls(list("[hostssl a b localhost md5, '# host a']")));
     assert_true(pooling_has_line_without_tls(list("[\"host\\tall all all md5\"]")));
     assert_true(pooling_has_line_without_tls(list("[local a b peer, hostnossl a b all md5]")));
 }
 
-static void test_a_comment_is_no_line_for_the_role(void **state)
+TEST(test_a_comment_is_no_line_for_the_role)
 {
-    (void)state;
     assert_false(pooling_has_line_like(list("['#host " LOGIN "']"), "host " LOGIN));
     assert_false(pooling_has_line_for_role(list("['#host " LOGIN "']")));
     assert_false(pooling_has_line_like(
@@ -29,24 +27,12 @@ static void test_a_comment_is_no_line_for_the_role(void **state)
     assert_true(pooling_has_line_for_role(list("['host all a, " POOLER_ROLE " all md5']")));
 }
 
-static void test_only_our_own_lines_are_removed(void **state)
+TEST(test_only_our_own_lines_are_removed)
 {
-    (void)state;
     assert_true(pooling_is_own_line(list("[host " LOGIN "]")->first));
     assert_true(pooling_is_own_line(list("[hostssl " POOLING_OWN_LIMIT "]")->first));
     assert_false(pooling_is_own_line(list("['host a, " LOGIN "']")->first));
     assert_false(pooling_is_own_line(list("['host a b all md5 # Not " LOGIN "']")->first));
     assert_false(pooling_is_own_line(list("[\"host " LOGIN "\\nhost a b all md5\"]")->first));
     assert_false(pooling_is_own_line(list("[\"host\\t" LOGIN "\"]")->first));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_the_type_tells_whether_a_line_needs_tls),
-        cmocka_unit_test(test_a_comment_is_no_line_for_the_role),
-        cmocka_unit_test(test_only_our_own_lines_are_removed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,11 +18,10 @@ static const char *tell(const struct pool_demand *demand)
     return bytes;
 }
 
-static void test_a_busy_database_may_take_a_reserve(void **state)
+TEST(test_a_busy_database_may_take_a_reserve)
 {
     const struct pool_sizes sizes = pool_sizes_choose(&eight);
 
-    (void)state;
     assert_true(sizes.fits);
     assert_int_equal(sizes.pool, 2);
     assert_int_equal(sizes.reserve, 6);
@@ -30,9 +29,8 @@ static void test_a_busy_database_may_take_a_reserve(void **state)
     assert_non_null(strstr(tell(&eight), "would need 192 connections"));
 }
 
-static void test_the_pools_and_reserves_of_one_node_fit_into_four_fifths(void **state)
+TEST(test_the_pools_and_reserves_of_one_node_fit_into_four_fifths)
 {
-    (void)state;
     for (uint64_t count = 0; count < (uint64_t)5 * 40 * 30; count++) {
         const struct pool_demand demand = {
             .max_connections = 50 + 37 * (count / 200),
@@ -48,14 +46,13 @@ static void test_the_pools_and_reserves_of_one_node_fit_into_four_fifths(void **
     }
 }
 
-static void test_one_database_or_sizes_of_the_user_get_no_reserve(void **state)
+TEST(test_one_database_or_sizes_of_the_user_get_no_reserve)
 {
     struct pool_demand demands[] = {eight, eight};
     static const char *const wanted[] = {
         "default_pool_size = 22\nmax_db_connections = 24\n",
         "default_pool_size = 2\nmax_db_connections = 2\n"};
 
-    (void)state;
     demands[0].databases = 1;
     demands[1].has_own_sizes = true;
     for (size_t i = 0; i < ARRAY_SIZE(demands); i++) {
@@ -72,9 +69,8 @@ static void test_one_database_or_sizes_of_the_user_get_no_reserve(void **state)
     assert_false(pool_sizes_are_in(";default_pool_size = 9\nreserve_pool_timeout = 1\n"));
 }
 
-static void test_the_advised_max_connections_ends_the_warning(void **state)
+TEST(test_the_advised_max_connections_ends_the_warning)
 {
-    (void)state;
     for (uint64_t count = 0; count < 900; count++) {
         struct pool_demand demand = {
             .max_connections = 10,
@@ -87,16 +83,4 @@ static void test_the_advised_max_connections_ends_the_warning(void **state)
         demand.max_connections = strtoull(&advice[strlen("max_connections=")], NULL, 10);
         assert_null(strstr(tell(&demand), "Warning"));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_busy_database_may_take_a_reserve),
-        cmocka_unit_test(test_the_pools_and_reserves_of_one_node_fit_into_four_fifths),
-        cmocka_unit_test(test_one_database_or_sizes_of_the_user_get_no_reserve),
-        cmocka_unit_test(test_the_advised_max_connections_ends_the_warning),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,9 +31,8 @@ static uint64_t closes_after(enum watch_way way, enum watch_leader leader, bool 
     return until(&watch, look, WATCH_CLOSE, 0);
 }
 
-static void test_a_way_that_misses_the_leader_closes_the_port_after_ten_seconds(void **state)
+TEST(test_a_way_that_misses_the_leader_closes_the_port_after_ten_seconds)
 {
-    (void)state;
     for (int has_daemon = 0; has_daemon < 2; has_daemon++) {
         assert_int_equal(closes_after(WATCH_WAY_READS, WATCH_LEADER_ELSEWHERE, has_daemon), 10000);
         assert_int_equal(
@@ -44,17 +43,15 @@ static void test_a_way_that_misses_the_leader_closes_the_port_after_ten_seconds(
     }
 }
 
-static void test_a_node_that_is_cut_off_closes_unless_its_server_writes(void **state)
+TEST(test_a_node_that_is_cut_off_closes_unless_its_server_writes)
 {
-    (void)state;
     assert_int_equal(closes_after(WATCH_WAY_UNREACHED, WATCH_LEADER_UNKNOWN, true), 10000);
     assert_int_equal(closes_after(WATCH_WAY_CROWDED, WATCH_LEADER_UNKNOWN, true), 10000);
     assert_int_equal(closes_after(WATCH_WAY_WRITES, WATCH_LEADER_UNKNOWN, false), NEVER);
 }
 
-static void test_a_cause_that_all_nodes_share_closes_nothing(void **state)
+TEST(test_a_cause_that_all_nodes_share_closes_nothing)
 {
-    (void)state;
     for (enum watch_way way = 0; way <= WATCH_WAY_REFUSED; way++) {
         assert_int_equal(closes_after(way, WATCH_LEADER_NONE, false), NEVER);
     }
@@ -62,9 +59,8 @@ static void test_a_cause_that_all_nodes_share_closes_nothing(void **state)
     assert_int_equal(closes_after(WATCH_WAY_REFUSED, WATCH_LEADER_THERE, true), NEVER);
 }
 
-static void test_a_time_out_closes_nothing_while_the_leader_gives_signs_of_life(void **state)
+TEST(test_a_time_out_closes_nothing_while_the_leader_gives_signs_of_life)
 {
-    (void)state;
     for (int signs = 0; signs < 4; signs++) {
         struct watch_look look = {
             .way = WATCH_WAY_SILENT,
@@ -80,34 +76,30 @@ static void test_a_time_out_closes_nothing_while_the_leader_gives_signs_of_life(
     }
 }
 
-static void test_a_refused_login_closes_the_port_if_no_daemon_will_mend_it(void **state)
+TEST(test_a_refused_login_closes_the_port_if_no_daemon_will_mend_it)
 {
-    (void)state;
     assert_int_equal(closes_after(WATCH_WAY_REFUSED, WATCH_LEADER_THERE, false), 10000);
 }
 
-static void test_a_pause_closes_nothing_unless_its_end_would_not_help(void **state)
+TEST(test_a_pause_closes_nothing_unless_its_end_would_not_help)
 {
-    (void)state;
     assert_int_equal(closes_after(WATCH_WAY_PAUSED, WATCH_LEADER_THERE, false), NEVER);
     assert_int_equal(closes_after(WATCH_WAY_PAUSED, WATCH_LEADER_UNKNOWN, true), 10000);
     assert_int_equal(closes_after(WATCH_WAY_PAUSED, WATCH_LEADER_ELSEWHERE, true), NEVER);
     assert_int_equal(closes_after(WATCH_WAY_PAUSED, WATCH_LEADER_ELSEWHERE, false), 10000);
 }
 
-static void test_a_pgbouncer_that_does_not_run_is_left_alone(void **state)
+TEST(test_a_pgbouncer_that_does_not_run_is_left_alone)
 {
-    (void)state;
     assert_int_equal(closes_after(WATCH_WAY_UNKNOWN, WATCH_LEADER_ELSEWHERE, false), NEVER);
 }
 
-static void test_in_a_standby_cluster_only_the_present_leader_counts(void **state)
+TEST(test_in_a_standby_cluster_only_the_present_leader_counts)
 {
     struct watch_look look = {
         .way = WATCH_WAY_READS, .leader = WATCH_LEADER_THERE, .is_standby_cluster = true};
     struct watch watch = {.is_closed = true};
 
-    (void)state;
     assert_int_equal(until(&watch, look, WATCH_OPEN, 0), 0);
     watch.is_closed = false;
     assert_int_equal(until(&watch, look, WATCH_CLOSE, 0), NEVER);
@@ -115,51 +107,46 @@ static void test_in_a_standby_cluster_only_the_present_leader_counts(void **stat
     assert_int_equal(until(&watch, look, WATCH_CLOSE, HOUR), 10000);
 }
 
-static void test_after_an_outage_the_daemon_has_the_whole_time_to_lead_on(void **state)
+TEST(test_after_an_outage_the_daemon_has_the_whole_time_to_lead_on)
 {
     const struct watch_look outage = {.way = WATCH_WAY_UNREACHED, .leader = WATCH_LEADER_NONE};
     struct watch watch = {.has_served = true};
 
-    (void)state;
     assert_int_equal(watch_step(&watch, &stale, 0), WATCH_LEAVE);
     assert_int_equal(until(&watch, outage, WATCH_CLOSE, 0), NEVER);
     assert_int_equal(until(&watch, stale, WATCH_CLOSE, HOUR), 10000);
 }
 
-static void test_one_good_look_begins_the_time_anew(void **state)
+TEST(test_one_good_look_begins_the_time_anew)
 {
     struct watch watch = {.has_served = true};
 
-    (void)state;
     for (uint64_t second = 1; second < 100; second++) {
         assert_int_equal(
             watch_step(&watch, second % 10 == 0 ? &writes : &stale, second * 1000), WATCH_LEAVE);
     }
 }
 
-static void test_a_machine_that_stood_still_looks_again(void **state)
+TEST(test_a_machine_that_stood_still_looks_again)
 {
     struct watch watch = {.has_served = true};
 
-    (void)state;
     assert_int_equal(watch_step(&watch, &stale, 0), WATCH_LEAVE);
     assert_int_equal(watch_step(&watch, &stale, HOUR), WATCH_LEAVE);
 }
 
-static void test_a_stale_file_at_a_boot_closes_the_port_sooner(void **state)
+TEST(test_a_stale_file_at_a_boot_closes_the_port_sooner)
 {
     const struct watch_look alone = {.way = WATCH_WAY_UNREACHED, .leader = WATCH_LEADER_UNKNOWN};
 
-    (void)state;
     assert_int_equal(until(&(struct watch){0}, stale, WATCH_CLOSE, 0), 2000);
     assert_int_equal(until(&(struct watch){0}, alone, WATCH_CLOSE, 0), 10000);
 }
 
-static void test_the_port_opens_as_soon_as_the_way_serves_and_no_sooner(void **state)
+TEST(test_the_port_opens_as_soon_as_the_way_serves_and_no_sooner)
 {
     struct watch watch = {.is_closed = true};
 
-    (void)state;
     for (enum watch_way way = WATCH_WAY_READS; way <= WATCH_WAY_REFUSED; way++) {
         const struct watch_look look = {.way = way, .leader = WATCH_LEADER_THERE};
 
@@ -168,33 +155,10 @@ static void test_the_port_opens_as_soon_as_the_way_serves_and_no_sooner(void **s
     assert_int_equal(until(&watch, writes, WATCH_OPEN, 0), 0);
 }
 
-static void test_an_act_that_has_failed_is_repeated(void **state)
+TEST(test_an_act_that_has_failed_is_repeated)
 {
     struct watch watch = {.has_served = true};
 
-    (void)state;
     assert_int_equal(until(&watch, stale, WATCH_CLOSE, 0), 10000);
     assert_int_equal(watch_step(&watch, &stale, 11000), WATCH_CLOSE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_way_that_misses_the_leader_closes_the_port_after_ten_seconds),
-        cmocka_unit_test(test_a_node_that_is_cut_off_closes_unless_its_server_writes),
-        cmocka_unit_test(test_a_cause_that_all_nodes_share_closes_nothing),
-        cmocka_unit_test(test_a_time_out_closes_nothing_while_the_leader_gives_signs_of_life),
-        cmocka_unit_test(test_a_refused_login_closes_the_port_if_no_daemon_will_mend_it),
-        cmocka_unit_test(test_a_pause_closes_nothing_unless_its_end_would_not_help),
-        cmocka_unit_test(test_a_pgbouncer_that_does_not_run_is_left_alone),
-        cmocka_unit_test(test_in_a_standby_cluster_only_the_present_leader_counts),
-        cmocka_unit_test(test_after_an_outage_the_daemon_has_the_whole_time_to_lead_on),
-        cmocka_unit_test(test_one_good_look_begins_the_time_anew),
-        cmocka_unit_test(test_a_machine_that_stood_still_looks_again),
-        cmocka_unit_test(test_a_stale_file_at_a_boot_closes_the_port_sooner),
-        cmocka_unit_test(test_the_port_opens_as_soon_as_the_way_serves_and_no_sooner),
-        cmocka_unit_test(test_an_act_that_has_failed_is_repeated),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

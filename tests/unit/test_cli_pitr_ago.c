@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "cli/pitr/ago.h"
+#include "tests/lib/test.h"
 
 /* "" if it is refused. A time without a zone ends before its offset. */
 static const char *read_at(const char *now_text, const char *typed)
@@ -26,9 +20,8 @@ static const char *read_at(const char *now_text, const char *typed)
 
 #define NOW "2028-03-01 00:30:10.5+02:00"
 
-static void test_a_span_counts_back_in_whole_seconds(void **state)
+TEST(test_a_span_counts_back_in_whole_seconds)
 {
-    (void)state;
     assert_string_equal(read_at(NOW, "6 hours ago"), "2028-02-29T18:30:10+02:00");
     assert_string_equal(read_at(NOW, "1h"), "2028-02-29T23:30:10+02:00");
     assert_string_equal(read_at(NOW, "1h30m"), "2028-02-29T23:00:10+02:00");
@@ -36,16 +29,15 @@ static void test_a_span_counts_back_in_whole_seconds(void **state)
     assert_string_equal(read_at(NOW, " 1 Week 2d 10 s AGO "), "2028-02-21T00:30:00+02:00");
 }
 
-static void test_a_day_is_that_of_the_clocks_and_leaves_the_zone_open(void **state)
+TEST(test_a_day_is_that_of_the_clocks_and_leaves_the_zone_open)
 {
-    (void)state;
     assert_string_equal(read_at(NOW, "yesterday"), "2028-02-29T00:00:00");
     assert_string_equal(read_at(NOW, "Today"), "2028-03-01T00:00:00");
     assert_string_equal(read_at(NOW, "yesterday 14:00"), "2028-02-29T14:00:00");
     assert_string_equal(read_at(NOW, "yesterday 14:00 UTC"), "2028-02-29T14:00:00+00:00");
 }
 
-static void test_any_other_text_is_refused(void **state)
+TEST(test_any_other_text_is_refused)
 {
     static const char *const wrong[] = {
         "",
@@ -63,19 +55,7 @@ static void test_any_other_text_is_refused(void **state)
         "999999999 weeks",
         "99999999999999999999s"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         assert_string_equal(read_at(NOW, wrong[i]), "");
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_span_counts_back_in_whole_seconds),
-        cmocka_unit_test(test_a_day_is_that_of_the_clocks_and_leaves_the_zone_open),
-        cmocka_unit_test(test_any_other_text_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "cli/pitr/drops.h"
+#include "tests/lib/test.h"
 
 #define PAGE_BYTES   (4 * RECORDS_KEPT_BYTES) /* The tests of stop.c cross pages. */
 #define YEAR_2000_US UINT64_C(946684800000000)
@@ -21,13 +16,13 @@ static uint8_t page[PAGE_BYTES];
 static uint32_t used;
 static struct drop found[2 * DROPS_OPEN_MAX];
 
-static int begin(void **state)
+static void begin(void)
 {
-    (void)state;
     memset(page, 0, sizeof page);
     used = 40;
-    return 0;
 }
+
+AROUND_EACH_TEST(begin, NULL);
 
 static uint64_t add(uint32_t kind, uint32_t xid, const uint32_t *data, uint32_t size)
 {
@@ -63,13 +58,12 @@ static uint32_t count_drops(uint32_t major)
     return count;
 }
 
-static void test_only_commits_that_remove_files_are_found(void **state)
+TEST(test_only_commits_that_remove_files_are_found)
 {
     const uint64_t lsn =
         ADD(WAL_KIND_COMMIT | WITH_PARTS, 1, 5, 0, 7, SHOP, 1663, 1, 99, 2, 1663, SHOP, 8, 1663,
             SHOP, 9);
 
-    (void)state;
     ADD(WAL_KIND_COMMIT, 2, 6, 0);
     ADD(WAL_KIND_COMMIT | WITH_PARTS, 3, 6, 0, 1, SHOP, 1663);
     ADD(WAL_KIND_ABORT | WITH_PARTS, 4, 6, 0, 4, 1, 1663, SHOP, 8);
@@ -82,22 +76,20 @@ static void test_only_commits_that_remove_files_are_found(void **state)
     assert_int_equal(found[1].database, SHOP + 1);
 }
 
-static void test_a_commit_with_too_many_subtransactions_is_still_found(void **state)
+TEST(test_a_commit_with_too_many_subtransactions_is_still_found)
 {
     static const uint32_t data[20010] = {5, 0, 7, SHOP, 1663, 20000, [20006] = 1};
 
-    (void)state;
     add(WAL_KIND_COMMIT | WITH_PARTS, 1, data, sizeof data);
     assert_int_equal(count_drops(15), 1);
     assert_int_equal(found[0].kind, DROP_UNREAD);
     assert_int_equal(found[0].database, SHOP);
 }
 
-static void test_a_database_has_the_place_of_its_drop_and_the_time_of_its_commit(void **state)
+TEST(test_a_database_has_the_place_of_its_drop_and_the_time_of_its_commit)
 {
     const uint64_t lsn = ADD(WAL_KIND_DROP_DATABASE, 1, SHOP, 1, 1663);
 
-    (void)state;
     ADD(WAL_KIND_DROP_DATABASE, 0, SHOP + 1, 1, 1663);
     ADD(WAL_KIND_DROP_DATABASE_UNTIL_14, 2, SHOP + 2, 1, 1663);
     ADD(WAL_KIND_COMMIT, 2, 5, 0);
@@ -110,24 +102,10 @@ static void test_a_database_has_the_place_of_its_drop_and_the_time_of_its_commit
     assert_int_equal(found[0].database, SHOP + 2);
 }
 
-static void test_each_database_is_found_even_without_its_commit(void **state)
+TEST(test_each_database_is_found_even_without_its_commit)
 {
-    (void)state;
     for (uint32_t xid = 1; xid <= DROPS_OPEN_MAX + 1; xid++) {
         ADD(WAL_KIND_DROP_DATABASE, xid, SHOP, 1, 1663);
     }
     assert_int_equal(count_drops(15), DROPS_OPEN_MAX + 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_only_commits_that_remove_files_are_found, begin),
-        cmocka_unit_test_setup(test_a_commit_with_too_many_subtransactions_is_still_found, begin),
-        cmocka_unit_test_setup(
-            test_a_database_has_the_place_of_its_drop_and_the_time_of_its_commit, begin),
-        cmocka_unit_test_setup(test_each_database_is_found_even_without_its_commit, begin),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

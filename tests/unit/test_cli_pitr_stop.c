@@ -1,12 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "cli/pitr/stop.h"
+#include "tests/lib/test.h"
 
 #define PAGE_BYTES   128 /* So that each part of a record crosses a page in some case. */
 #define DROPPER      77
@@ -75,7 +70,7 @@ static void search_in(const char *story, uint32_t shift, struct stop_search *sea
     }
 }
 
-static void test_only_a_drop_that_is_under_way_is_worth_later_commits(void **state)
+TEST(test_only_a_drop_that_is_under_way_is_worth_later_commits)
 {
     static const struct {
         const char *story;
@@ -90,7 +85,6 @@ static void test_only_a_drop_that_is_under_way_is_worth_later_commits(void **sta
         {"CCO",    false},
     };
 
-    (void)state;
     for (uint32_t shift = 0; shift < PAGE_BYTES; shift += 3) {
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
             struct stop_search search = {
@@ -104,11 +98,10 @@ static void test_only_a_drop_that_is_under_way_is_worth_later_commits(void **sta
     }
 }
 
-static void test_a_tablespace_counts_up_to_the_first_later_commit(void **state)
+TEST(test_a_tablespace_counts_up_to_the_first_later_commit)
 {
     static const char *const stories[] = {"CFTC", "LTTFC", "CTCF"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(stories); i++) {
         struct stop_search search = {.until_wall_us = YEAR_2000_US + 4};
 
@@ -132,23 +125,11 @@ static uint32_t count_held_segments(const char *story, uint32_t shift)
     return count;
 }
 
-static void test_one_segment_alone_shows_a_tablespace_wherever_it_is_cut(void **state)
+TEST(test_one_segment_alone_shows_a_tablespace_wherever_it_is_cut)
 {
-    (void)state;
     for (uint32_t shift = 0; shift < shape.segment_bytes; shift++) {
         assert_int_equal(count_held_segments("CTC", shift), 1);
         assert_int_equal(count_held_segments("CMC", shift), 0);
     }
     assert_true(records_may_create_tablespace(wal, shape.segment_bytes)); /* It has no header. */
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_a_drop_that_is_under_way_is_worth_later_commits),
-        cmocka_unit_test(test_a_tablespace_counts_up_to_the_first_later_commit),
-        cmocka_unit_test(test_one_segment_alone_shows_a_tablespace_wherever_it_is_cut),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cli/pitr/changes.h"
 #include "cli/pitr/transactions.h"
+#include "tests/lib/test.h"
 
 #define SHOP       16400
 #define ORDERS     16500
@@ -26,14 +21,14 @@ static const struct table table = {SHOP, 1, oids, 2, files};
 static struct transactions all;
 static struct records records;
 
-static int begin(void **state)
+static void begin(void)
 {
-    (void)state;
     memset(&all, 0, sizeof all);
     all.major = 15;
     all.table = &table;
-    return 0;
 }
+
+AROUND_EACH_TEST(begin, NULL);
 
 static void append(const void *bytes, size_t size)
 {
@@ -93,12 +88,11 @@ static struct transaction end(uint32_t xid, const uint32_t *data, uint32_t size)
     return transactions_end(&all, &records, &commit);
 }
 
-static void test_only_rows_of_the_tables_files_count(void **state)
+TEST(test_only_rows_of_the_tables_files_count)
 {
     const struct records_file own = {SPACE + 1, SHOP, ORDERS};
     struct transaction sum;
 
-    (void)state;
     change(WAL_KIND_DELETE, 5, own, 0x05, 0);
     change(WAL_KIND_DELETE, 5, own, 0, 0x08);
     change(WAL_KIND_DELETE, 5, own, 0, 0x10);
@@ -113,9 +107,8 @@ static void test_only_rows_of_the_tables_files_count(void **state)
     assert_int_equal(sum.updated, 2);
 }
 
-static void test_a_prepared_commit_names_its_transaction_behind_all_lists(void **state)
+TEST(test_a_prepared_commit_names_its_transaction_behind_all_lists)
 {
-    (void)state;
     delete_row(5);
     delete_row(6);
     assert_int_equal(end(0, WORDS(0, 0, 256 | 8 | 16, 1, 7, 7, 7, 1, 7, 7, 7, 7, 5)).deleted, 1);
@@ -124,11 +117,10 @@ static void test_a_prepared_commit_names_its_transaction_behind_all_lists(void *
     assert_false(all.has_lost);
 }
 
-static void test_ended_transactions_leave_nothing_behind(void **state)
+TEST(test_ended_transactions_leave_nothing_behind)
 {
     const uint32_t open_count = TRANSACTIONS_RELATIONS_MAX - 1;
 
-    (void)state;
     for (uint32_t i = 1; i <= 10 * TRANSACTIONS_SLOTS + open_count; i++) {
         const uint32_t xid = i * i * 2 + i; /* These collide, unlike IDs that follow each other. */
 
@@ -149,7 +141,7 @@ static void test_ended_transactions_leave_nothing_behind(void **state)
     assert_int_equal(all.open_count, 0);
 }
 
-static void test_more_subtransactions_than_slots_give_a_rough_count(void **state)
+TEST(test_more_subtransactions_than_slots_give_a_rough_count)
 {
     enum {
         COUNT = 64 * 1000
@@ -158,7 +150,6 @@ static void test_more_subtransactions_than_slots_give_a_rough_count(void **state
     uint32_t assignment[2 + 64] = {5, 64};
     struct transaction sum;
 
-    (void)state;
     for (uint32_t i = 0; i < COUNT; i++) {
         commit[4 + i] = assignment[2 + i % 64] = 6 + i;
         if (i % 64 == 63) {
@@ -172,9 +163,8 @@ static void test_more_subtransactions_than_slots_give_a_rough_count(void **state
     assert_int_equal(all.open_count, 0);
 }
 
-static void test_too_many_open_transactions_are_told(void **state)
+TEST(test_too_many_open_transactions_are_told)
 {
-    (void)state;
     for (uint32_t xid = 1; xid <= TRANSACTIONS_OPEN_MAX; xid++) {
         delete_row(xid);
     }
@@ -184,11 +174,10 @@ static void test_too_many_open_transactions_are_told(void **state)
     assert_true(all.has_lost);
 }
 
-static void test_the_largest_commits_stay_and_the_earliest_of_equal_ones(void **state)
+TEST_WITH(test_the_largest_commits_stay_and_the_earliest_of_equal_ones, NULL, NULL)
 {
     struct changes changes = {.count = 0};
 
-    (void)state;
     for (uint64_t lsn = 0; lsn < 1000; lsn++) {
         changes_add(
             &changes, (struct change){.lsn = lsn, .deleted = lsn == 500 ? 9 : 0, .updated = 1});
@@ -200,19 +189,4 @@ static void test_the_largest_commits_stay_and_the_earliest_of_equal_ones(void **
     assert_int_equal(changes.count, CHANGES_KEPT);
     assert_int_equal(changes.largest[0].lsn, 500);
     assert_int_equal(changes.largest[CHANGES_KEPT - 1].lsn, CHANGES_KEPT - 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_only_rows_of_the_tables_files_count, begin),
-        cmocka_unit_test_setup(
-            test_a_prepared_commit_names_its_transaction_behind_all_lists, begin),
-        cmocka_unit_test_setup(test_ended_transactions_leave_nothing_behind, begin),
-        cmocka_unit_test_setup(test_more_subtransactions_than_slots_give_a_rough_count, begin),
-        cmocka_unit_test_setup(test_too_many_open_transactions_are_told, begin),
-        cmocka_unit_test(test_the_largest_commits_stay_and_the_earliest_of_equal_ones),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

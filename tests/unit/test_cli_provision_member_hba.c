@@ -8,7 +8,7 @@ static const struct plan_node model = {.address = "10.0.0.1", .host = "db1"};
 static const struct plan_node old = {.address = "10.0.0.2", .host = "db2"};
 static const struct plan_node node = {.address = "10.0.0.9", .host = "db9"};
 
-static void test_lines_follow_the_nodes(void **state)
+TEST(test_lines_follow_the_nodes)
 {
     static const struct {
         const struct plan_node *old;
@@ -37,7 +37,6 @@ static void test_lines_follow_the_nodes(void **state)
         {NULL, "host replication r 10.0.0.1/32 md5, host replication r db9 md5",                  NULL                          },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct access_change change = {&node, cases[i].old, &model, "admin", NULL};
         struct settings *settings = settings_new();
@@ -57,7 +56,7 @@ static void test_lines_follow_the_nodes(void **state)
     }
 }
 
-static void test_lines_for_the_application_are_named_until_the_node_has_them(void **state)
+TEST(test_lines_for_the_application_are_named_until_the_node_has_them)
 {
     struct settings *settings = settings_new();
     const struct access_change change = {.node = &node, .model = &model, .superuser = "postgres"};
@@ -67,18 +66,7 @@ static void test_lines_for_the_application_are_named_until_the_node_has_them(voi
     const struct node *lacking =
         access_find_client_lines(&settings->tree, tree_child(root, "lines"), &change);
 
-    (void)state;
     assert_int_equal(lacking->count, 1);
     assert_string_equal(lacking->first->text, "hostssl b b db9 md5");
     assert_int_equal(access_find_client_lines(&settings->tree, NULL, &change)->count, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_lines_for_the_application_are_named_until_the_node_has_them),
-        cmocka_unit_test(test_lines_follow_the_nodes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -44,20 +44,19 @@ static void assert_text(const struct node *root, const char *path, const char *e
     assert_string_equal(node_text(tree_get(root, path)), expected);
 }
 
-static void test_the_first_node_has_valid_settings(void **state)
+TEST(test_the_first_node_has_valid_settings)
 {
     struct settings *settings = settings_new();
     const struct plan plan = example();
     const struct node *root = plan_first(&settings->tree, &plan);
 
-    (void)state;
     assert_valid(settings, root);
     assert_text(root, "bootstrap.dcs.synchronous_mode", "quorum");
     assert_text(root, "bootstrap.dcs.postgresql.copy_log", "true");
     assert_int_equal(tree_get(root, "raft.partner_addrs")->count, 2);
 }
 
-static void test_another_node_differs_only_where_it_must(void **state)
+TEST(test_another_node_differs_only_where_it_must)
 {
     struct settings *settings = settings_new();
     const struct plan plan = example();
@@ -65,7 +64,6 @@ static void test_another_node_differs_only_where_it_must(void **state)
     const struct node *partners;
     struct err err;
 
-    (void)state;
     test_ok(plan_other(&settings->tree, root, &plan.nodes[1], &err), &err);
     assert_valid(settings, root);
     assert_text(root, "name", "n2");
@@ -83,14 +81,13 @@ static void test_another_node_differs_only_where_it_must(void **state)
     assert_string_equal(partners->last->text, "[fd00::3]:2222");
 }
 
-static void test_a_witness_gets_no_password_of_the_database(void **state)
+TEST(test_a_witness_gets_no_password_of_the_database)
 {
     struct settings *settings = settings_new();
     const struct plan plan = example();
     struct node *root = plan_first(&settings->tree, &plan);
     struct err err;
 
-    (void)state;
     test_ok(plan_other(&settings->tree, root, &plan.nodes[2], &err), &err);
     assert_valid(settings, root);
     assert_null(tree_get(root, "postgresql"));
@@ -99,7 +96,7 @@ static void test_a_witness_gets_no_password_of_the_database(void **state)
     assert_int_equal(plan_other(&settings->tree, root, &plan.nodes[1], &err), STATUS_INVALID);
 }
 
-static void test_an_address_of_the_node_itself_moves(void **state)
+TEST(test_an_address_of_the_node_itself_moves)
 {
     struct settings *settings = settings_new();
     struct node *root = settings_parse(
@@ -111,7 +108,6 @@ static void test_an_address_of_the_node_itself_moves(void **state)
     const struct plan_node node = {.name = "n4", .address = "10.0.0.4", .reads_only = true};
     struct err err;
 
-    (void)state;
     test_ok(plan_other(&settings->tree, root, &node, &err), &err);
     assert_text(root, "restapi.listen", "10.0.0.4:8009");
     assert_text(root, "postgresql.listen", "10.0.0.4:5433");
@@ -121,7 +117,7 @@ static void test_an_address_of_the_node_itself_moves(void **state)
     assert_text(root, "tags.novote", "true");
 }
 
-static void test_a_host_name_stands_wherever_an_address_does(void **state)
+TEST(test_a_host_name_stands_wherever_an_address_does)
 {
     struct settings *settings = settings_new();
     struct node *root = settings_parse(
@@ -132,7 +128,6 @@ static void test_a_host_name_stands_wherever_an_address_does(void **state)
     const struct plan_node node = {.name = "n4", .host = "db4", .address = "10.0.0.4"};
     struct err err;
 
-    (void)state;
     test_ok(plan_other(&settings->tree, root, &node, &err), &err);
     assert_text(root, "restapi.listen", "db4:8008");
     assert_text(root, "raft.self_addr", "db4:2222");
@@ -140,19 +135,18 @@ static void test_a_host_name_stands_wherever_an_address_does(void **state)
     assert_text(root, "postgresql.connect_address", "db4:5433");
 }
 
-static void test_a_failover_that_can_lose_commits_is_the_slower_one(void **state)
+TEST(test_a_failover_that_can_lose_commits_is_the_slower_one)
 {
     struct settings *settings = settings_new();
     struct plan plan = example();
 
-    (void)state;
     assert_null(tree_get(plan_first(&settings->tree, &plan), "bootstrap.dcs.ttl"));
     plan.is_synchronous = false;
     assert_text(plan_first(&settings->tree, &plan), "bootstrap.dcs.ttl", "10");
     assert_valid(settings, plan_first(&settings->tree, &plan));
 }
 
-static void test_slots_with_failover_work_where_postgresql_has_them(void **state)
+TEST(test_slots_with_failover_work_where_postgresql_has_them)
 {
     static const char level[] = "bootstrap.dcs.postgresql.parameters.wal_level";
     static const char manage[] = "bootstrap.dcs.manage_synchronized_standby_slots";
@@ -160,7 +154,6 @@ static void test_slots_with_failover_work_where_postgresql_has_them(void **state
     struct plan plan = example();
     const struct node *root = plan_first(&settings->tree, &plan);
 
-    (void)state;
     assert_true(tree_get(root, level) == NULL && tree_get(root, manage) == NULL);
     plan.has_failover_slots = true;
     root = plan_first(&settings->tree, &plan);
@@ -174,7 +167,7 @@ static void test_slots_with_failover_work_where_postgresql_has_them(void **state
 }
 
 /* n2 and n3 were replaced since the settings of this node were made. */
-static void test_a_new_node_knows_all_nodes_that_this_one_reaches(void **state)
+TEST(test_a_new_node_knows_all_nodes_that_this_one_reaches)
 {
     struct settings *settings = settings_new();
     struct node *root = settings_parse(
@@ -190,7 +183,6 @@ static void test_a_new_node_knows_all_nodes_that_this_one_reaches(void **state)
     const struct node *partners;
     struct err err;
 
-    (void)state;
     test_ok(plan_other(&settings->tree, root, &node, &err), &err);
     partners = tree_get(root, "raft.partner_addrs");
     assert_int_equal(partners->count, 3);
@@ -199,7 +191,7 @@ static void test_a_new_node_knows_all_nodes_that_this_one_reaches(void **state)
 }
 
 /* The cluster goes on to know its nodes by the old ones. */
-static void test_addresses_that_have_moved_are_found_by_the_other_node(void **state)
+TEST(test_addresses_that_have_moved_are_found_by_the_other_node)
 {
     static const char settings_of_n1[] =
         "name: n1\n"
@@ -219,7 +211,6 @@ static void test_addresses_that_have_moved_are_found_by_the_other_node(void **st
         {{.name = "n3", .address = "10.9.0.3"}, "10.0.0.3:2222", "10.9.0.3:2222", 2, 2},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         struct node *root = settings_parse(settings, settings_of_n1);
@@ -240,7 +231,7 @@ static void test_addresses_that_have_moved_are_found_by_the_other_node(void **st
     }
 }
 
-static void test_a_node_that_takes_the_place_of_another_has_its_tags(void **state)
+TEST(test_a_node_that_takes_the_place_of_another_has_its_tags)
 {
     struct settings *settings = settings_new();
     const struct plan plan = example();
@@ -248,7 +239,6 @@ static void test_a_node_that_takes_the_place_of_another_has_its_tags(void **stat
     struct plan_node node = {.name = "n2", .address = "10.0.0.9", .joins = true};
     struct err err;
 
-    (void)state;
     node.tags = tree_get(settings_parse(settings, "tags: {novote: true, zone: b}\n"), "tags");
     test_ok(plan_other(&settings->tree, root, &node, &err), &err);
     assert_valid(settings, root);
@@ -257,13 +247,12 @@ static void test_a_node_that_takes_the_place_of_another_has_its_tags(void **stat
     assert_null(tree_get(root, "bootstrap")); /* It never begins a cluster. */
 }
 
-static void test_a_node_is_a_name_and_an_address(void **state)
+TEST(test_a_node_is_a_name_and_an_address)
 {
     static const char *const wrong[] = {"", "n1", "=10.0.0.1", "n1="};
     struct plan_node node;
     struct err err;
 
-    (void)state;
     test_ok(plan_read_node("n1=10.0.0.1", &node, &err), &err);
     assert_string_equal(node.name, "n1");
     assert_string_equal(node.host, "10.0.0.1");
@@ -272,25 +261,23 @@ static void test_a_node_is_a_name_and_an_address(void **state)
     }
 }
 
-static void test_a_new_name_is_good_for_paths_and_for_postgresql(void **state)
+TEST(test_a_new_name_is_good_for_paths_and_for_postgresql)
 {
     static const char *const bad[] = {"", "..", ".x", "a/b", "a b", "n\xc3\xb6", "a#b"};
     struct err err;
 
-    (void)state;
     assert_int_equal(plan_check_name("DB-1.example_a", &err), STATUS_OK);
     for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
         assert_int_equal(plan_check_name(bad[i], &err), STATUS_INVALID);
     }
 }
 
-static void test_a_site_follows_the_address(void **state)
+TEST(test_a_site_follows_the_address)
 {
     char text[128] = "n1=a@";
     struct plan_node node;
     struct err err;
 
-    (void)state;
     test_ok(plan_read_node("n1=fd00::1@eu-west-1a", &node, &err), &err);
     assert_string_equal(node.host, "fd00::1");
     assert_string_equal(node.site, "eu-west-1a");
@@ -303,14 +290,13 @@ static void test_a_site_follows_the_address(void **state)
     assert_int_equal(plan_read_node(text, &node, &err), STATUS_INVALID);
 }
 
-static void test_a_node_never_gets_the_site_of_the_one_that_invites_it(void **state)
+TEST(test_a_node_never_gets_the_site_of_the_one_that_invites_it)
 {
     struct settings *settings = settings_new();
     struct plan plan = example();
     struct node *root;
     struct err err;
 
-    (void)state;
     test_ok(plan_check_sites(&plan, &err), &err);
     plan.nodes[0] = (struct plan_node){.name = "n1", .address = "10.0.0.1", .site = "dc1"};
     plan.nodes[1] = (struct plan_node){.name = "n2", .address = "10.0.0.2", .site = "dc2"};
@@ -324,12 +310,11 @@ static void test_a_node_never_gets_the_site_of_the_one_that_invites_it(void **st
     assert_null(tree_get(root, "site"));
 }
 
-static void test_commits_wait_for_another_site_if_a_neighbour_could_confirm_them(void **state)
+TEST(test_commits_wait_for_another_site_if_a_neighbour_could_confirm_them)
 {
     struct settings *settings = settings_new();
     struct plan plan = example();
 
-    (void)state;
     assert_false(plan_waits_across_sites(&plan));
     plan.nodes[0] = (struct plan_node){.name = "n1", .address = "10.0.0.1", .site = "dc1"};
     plan.nodes[1] = (struct plan_node){.name = "n2", .address = "10.0.0.2", .site = "dc2"};
@@ -339,27 +324,4 @@ static void test_commits_wait_for_another_site_if_a_neighbour_could_confirm_them
         "prefer_remote");
     plan.nodes[2].witness = true;
     assert_false(plan_waits_across_sites(&plan));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_site_follows_the_address),
-        cmocka_unit_test(test_a_node_never_gets_the_site_of_the_one_that_invites_it),
-        cmocka_unit_test(test_commits_wait_for_another_site_if_a_neighbour_could_confirm_them),
-        cmocka_unit_test(test_a_new_name_is_good_for_paths_and_for_postgresql),
-        cmocka_unit_test(test_the_first_node_has_valid_settings),
-        cmocka_unit_test(test_another_node_differs_only_where_it_must),
-        cmocka_unit_test(test_a_witness_gets_no_password_of_the_database),
-        cmocka_unit_test(test_an_address_of_the_node_itself_moves),
-        cmocka_unit_test(test_a_host_name_stands_wherever_an_address_does),
-        cmocka_unit_test(test_a_failover_that_can_lose_commits_is_the_slower_one),
-        cmocka_unit_test(test_slots_with_failover_work_where_postgresql_has_them),
-        cmocka_unit_test(test_addresses_that_have_moved_are_found_by_the_other_node),
-        cmocka_unit_test(test_a_new_node_knows_all_nodes_that_this_one_reaches),
-        cmocka_unit_test(test_a_node_that_takes_the_place_of_another_has_its_tags),
-        cmocka_unit_test(test_a_node_is_a_name_and_an_address),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

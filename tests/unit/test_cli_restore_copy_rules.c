@@ -16,16 +16,14 @@ static void expect(const char *file, const char *configured, bool is_exact, cons
     assert_string_equal(bytes, rules);
 }
 
-static void test_without_a_reject_each_role_logs_in_with_its_password(void **state)
+TEST(test_without_a_reject_each_role_logs_in_with_its_password)
 {
-    (void)state;
     expect("# Rules\nlocal all all peer\nhost all all samenet trust\n", "[]", true, OTHERS);
     expect("hostnossl all all all reject\nhostssl all all all md5\n", "[]", true, OTHERS);
 }
 
-static void test_the_ban_of_a_role_holds_whatever_its_address_and_encryption(void **state)
+TEST(test_the_ban_of_a_role_holds_whatever_its_address_and_encryption)
 {
-    (void)state;
     expect(
         "hostssl all \"a b\",c 10.0.0.0/8 reject # Gone\nhost pay all all reject\n"
         "host all all 10.1.0.0 255.255.0.0 reject\n",
@@ -34,9 +32,8 @@ static void test_the_ban_of_a_role_holds_whatever_its_address_and_encryption(voi
         "host all all 10.1.0.0 255.255.0.0 reject\n" OTHERS);
 }
 
-static void test_an_exception_keeps_its_address_and_needs_the_password(void **state)
+TEST(test_an_exception_keeps_its_address_and_needs_the_password)
 {
-    (void)state;
     expect(
         "host all a 10.0.0.1/32 md5\nhostssl all b samenet trust\nhostssl all c all cert\n"
         "host all +d all md5\nhost all all all reject\nhost all e all md5\n",
@@ -44,33 +41,18 @@ static void test_an_exception_keeps_its_address_and_needs_the_password(void **st
         "host all a 10.0.0.1/32 md5\nhost all b samenet md5\nhost all all all reject\n" OTHERS);
 }
 
-static void test_a_ban_that_the_file_lacks_comes_first(void **state)
+TEST(test_a_ban_that_the_file_lacks_comes_first)
 {
-    (void)state;
     expect(
         "#host all a all reject\nhost all b samehost md5\nhost all b all reject\n",
         "[host all a all reject, host all b all reject, host all all all reject]", true,
         "host all a all reject\nhost all b samehost md5\nhost all b all reject\n" OTHERS);
 }
 
-static void test_what_the_copy_cannot_evaluate_rejects_more(void **state)
+TEST(test_what_the_copy_cannot_evaluate_rejects_more)
 {
-    (void)state;
     expect("host pay +gone all reject\n", "[]", false, "host pay all all reject\n" OTHERS);
     expect("host all @gone all reject\n", "[]", false, "host all all all reject\n" OTHERS);
     expect("host /^pay a all reject\n", "[]", false, "host all a all reject\n" OTHERS);
     expect("host all a all md5\ninclude bans\n", "[]", false, "host all a all md5\n");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_without_a_reject_each_role_logs_in_with_its_password),
-        cmocka_unit_test(test_the_ban_of_a_role_holds_whatever_its_address_and_encryption),
-        cmocka_unit_test(test_an_exception_keeps_its_address_and_needs_the_password),
-        cmocka_unit_test(test_a_ban_that_the_file_lacks_comes_first),
-        cmocka_unit_test(test_what_the_copy_cannot_evaluate_rejects_more),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

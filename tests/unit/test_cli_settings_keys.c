@@ -48,9 +48,15 @@ static void assert_refused(const char *key, const char *text, const char *words)
     }
 }
 
-static void test_a_value_gets_the_type_of_its_key(void **state)
+static void set_up(void)
 {
-    (void)state;
+    tree_init(&tree, memory, sizeof memory);
+}
+
+AROUND_ALL_TESTS(set_up, NULL);
+
+TEST(test_a_value_gets_the_type_of_its_key)
+{
     assert_change("", "on_event", "[ -e a ] # b: c", "on_event: '[ -e a ] # b: c'");
     assert_change("vip: [a]", "vip", "fd00::1/64, b", "vip: ['fd00::1/64', b]");
     assert_change(
@@ -59,24 +65,21 @@ static void test_a_value_gets_the_type_of_its_key(void **state)
     assert_change("", "postgresql.parameters.a.b", "1", "postgresql: {parameters: {a.b: 1}}");
 }
 
-static void test_a_section_goes_with_its_last_key(void **state)
+TEST(test_a_section_goes_with_its_last_key)
 {
-    (void)state;
     assert_change("{site: a, tags: {b: 1}}", "tags.b", NULL, "site: a");
     assert_change("{site: a, tls: {verify: no}}", "tls", NULL, "site: a");
 }
 
-static void test_a_password_and_its_file_replace_each_other(void **state)
+TEST(test_a_password_and_its_file_replace_each_other)
 {
-    (void)state;
     assert_change("raft: {password: a}", "raft.password_file", "/b", "raft: {password_file: /b}");
     assert_change("raft: {password_file: /b}", "raft.password", "a", "raft: {password: a}");
     assert_change("raft: {password_file: /b}", "raft.password", NULL, "");
 }
 
-static void test_the_two_authorities_swap_only_once(void **state)
+TEST(test_the_two_authorities_swap_only_once)
 {
-    (void)state;
     assert_change(
         "tls: {authority_secret: a, other_authority_secret: b}", "tls.authority_secret", "b",
         "tls: {authority_secret: b, other_authority_secret: a}");
@@ -86,9 +89,8 @@ static void test_the_two_authorities_swap_only_once(void **state)
         "tls: {authority_secret_file: b, other_authority_secret_file: a}");
 }
 
-static void test_a_key_without_an_effect_is_refused_with_the_right_way(void **state)
+TEST(test_a_key_without_an_effect_is_refused_with_the_right_way)
 {
-    (void)state;
     assert_refused("bootstrap.dcs.ttl", "5", "edit-config -s ttl=");
     assert_refused("postgresql.parameters.max_connections", "9", "-p max_connections=");
     assert_refused("work_mem", "9MB", "-p work_mem=");
@@ -100,31 +102,15 @@ static void test_a_key_without_an_effect_is_refused_with_the_right_way(void **st
     assert_refused("site", "", "settings unset");
 }
 
-static void test_yaml_is_merged_key_by_key(void **state)
+TEST(test_yaml_is_merged_key_by_key)
 {
     struct node *root = parse("{site: a, postgresql: {bin_dir: b}}");
     struct node *changes = tree_map(&tree);
 
-    (void)state;
     keys_flatten(
         &tree, parse("{site: null, postgresql: {m: {command: c}, create_replica_methods: [m]}}"),
         changes);
     assert_int_equal(keys_change(&tree, root, changes, &err), STATUS_OK);
     assert_true(tree_equal(
         root, parse("postgresql: {bin_dir: b, m: {command: c}, create_replica_methods: [m]}")));
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_value_gets_the_type_of_its_key),
-        cmocka_unit_test(test_a_section_goes_with_its_last_key),
-        cmocka_unit_test(test_a_password_and_its_file_replace_each_other),
-        cmocka_unit_test(test_the_two_authorities_swap_only_once),
-        cmocka_unit_test(test_a_key_without_an_effect_is_refused_with_the_right_way),
-        cmocka_unit_test(test_yaml_is_merged_key_by_key),
-    };
-
-    tree_init(&tree, memory, sizeof memory);
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -38,7 +38,7 @@ static void assert_text(const struct node *root, const char *path, const char *e
     assert_string_equal(node_text(tree_get(root, path)), expected);
 }
 
-static void test_a_file_of_patroni_becomes_a_file_of_a_node(void **state)
+TEST(test_a_file_of_patroni_becomes_a_file_of_a_node)
 {
     static struct conf conf;
     struct settings *settings = settings_new();
@@ -46,7 +46,6 @@ static void test_a_file_of_patroni_becomes_a_file_of_a_node(void **state)
     const struct node *root = make(settings, file, &err);
     const struct node *partners;
 
-    (void)state;
     assert_non_null(root);
     assert_null(tree_get(root, "etcd3"));
     assert_text(root, "site", "dc2");
@@ -61,13 +60,12 @@ static void test_a_file_of_patroni_becomes_a_file_of_a_node(void **state)
     }
 }
 
-static void test_the_configuration_comes_along_without_the_pause(void **state)
+TEST(test_the_configuration_comes_along_without_the_pause)
 {
     struct settings *settings = settings_new();
     struct err err;
     const struct node *root = make(settings, file, &err);
 
-    (void)state;
     assert_text(root, "bootstrap.dcs.postgresql.parameters.max_connections", "200");
     assert_text(root, "bootstrap.dcs.maximum_lag_on_failover", "1048576");
     assert_text(root, "bootstrap.dcs.ttl", "30");
@@ -76,19 +74,18 @@ static void test_the_configuration_comes_along_without_the_pause(void **state)
     assert_null(tree_get(root, "bootstrap.users"));
 }
 
-static void test_a_file_of_another_cluster_is_refused(void **state)
+TEST(test_a_file_of_another_cluster_is_refused)
 {
     struct settings *settings = settings_new();
     struct err err;
 
-    (void)state;
     assert_null(make(settings, "restapi: {connect_address: '10.0.0.7:8008'}", &err));
     assert_non_null(strstr(err.text, "no member of the cluster has this address"));
     assert_null(make(settings, "scope: demo", &err));
     assert_string_equal(err.text, "restapi.connect_address is missing");
 }
 
-static void test_a_witness_a_port_and_the_default_ttl_of_patroni_are_shared(void **state)
+TEST(test_a_witness_a_port_and_the_default_ttl_of_patroni_are_shared)
 {
     struct settings *settings = settings_new();
     const struct adopt_source source = {
@@ -96,7 +93,6 @@ static void test_a_witness_a_port_and_the_default_ttl_of_patroni_are_shared(void
     struct node *root = settings_parse(settings, file);
     struct err err;
 
-    (void)state;
     test_ok(
         adopt_settings(&settings->tree, root, adopt_shared(&settings->tree, &source), &err), &err);
     assert_text(root, "raft.self_addr", "10.0.0.2:2300");
@@ -104,7 +100,7 @@ static void test_a_witness_a_port_and_the_default_ttl_of_patroni_are_shared(void
     assert_text(root, "bootstrap.dcs.ttl", "30");
 }
 
-static void test_no_default_is_less_safe_than_under_patroni_and_written_values_stay(void **state)
+TEST(test_no_default_is_less_safe_than_under_patroni_and_written_values_stay)
 {
     static const char *const cases[][3] = {
         {"{synchronous_mode: true}",                                 "true",  "false"},
@@ -112,7 +108,6 @@ static void test_no_default_is_less_safe_than_under_patroni_and_written_values_s
         {"{strict_reads: false, postgresql: {use_pg_rewind: true}}", "false", "true" },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct adopt_source source = {
@@ -125,7 +120,7 @@ static void test_no_default_is_less_safe_than_under_patroni_and_written_values_s
     }
 }
 
-static void test_a_cluster_that_would_lose_something_is_refused(void **state)
+TEST(test_a_cluster_that_would_lose_something_is_refused)
 {
     static const char *const cases[][2] = {
         {"{members: [{name: a, group: 0}]}",                                                  "Citus"                   },
@@ -137,7 +132,6 @@ static void test_a_cluster_that_would_lose_something_is_refused(void **state)
     struct settings *settings = settings_new();
     struct err err;
 
-    (void)state;
     test_ok(adopt_check_cluster(settings_parse(settings, cluster), &err), &err);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct node *view = settings_parse(settings, cases[i][0]);
@@ -149,7 +143,7 @@ static void test_a_cluster_that_would_lose_something_is_refused(void **state)
     }
 }
 
-static void test_a_change_while_the_machines_come_is_seen(void **state)
+TEST(test_a_change_while_the_machines_come_is_seen)
 {
     static const struct {
         const char *cluster;
@@ -164,7 +158,6 @@ static void test_a_change_while_the_machines_come_is_seen(void **state)
     struct settings *settings = settings_new();
     const struct node *before = settings_parse(settings, cases[0].cluster);
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(
             adopt_is_unchanged(
@@ -173,19 +166,4 @@ static void test_a_change_while_the_machines_come_is_seen(void **state)
                 settings_parse(settings, cases[i].config)),
             cases[i].is_unchanged);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_file_of_patroni_becomes_a_file_of_a_node),
-        cmocka_unit_test(test_the_configuration_comes_along_without_the_pause),
-        cmocka_unit_test(test_a_file_of_another_cluster_is_refused),
-        cmocka_unit_test(test_no_default_is_less_safe_than_under_patroni_and_written_values_stay),
-        cmocka_unit_test(test_a_witness_a_port_and_the_default_ttl_of_patroni_are_shared),
-        cmocka_unit_test(test_a_cluster_that_would_lose_something_is_refused),
-        cmocka_unit_test(test_a_change_while_the_machines_come_is_seen),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,7 @@ static void assert_tree(struct settings *settings, const struct node *root, cons
     assert_true(tree_equal(root, settings_parse(settings, expected)));
 }
 
-static void test_the_variables_of_the_service_come_along(void **state)
+TEST(test_the_variables_of_the_service_come_along)
 {
     static const char *const service[] = {
         "INVOCATION_ID=1",
@@ -28,7 +28,6 @@ static void test_the_variables_of_the_service_come_along(void **state)
     struct node *root =
         settings_parse(settings, "postgresql: {authentication: {replication: {password: own}}}");
 
-    (void)state;
     inherit_variables(&settings->tree, root, service, shell);
     assert_tree(
         settings, root,
@@ -39,7 +38,7 @@ static void test_the_variables_of_the_service_come_along(void **state)
     assert_tree(settings, root, "postgresql: {environment: {PATH: /opt/bin}}");
 }
 
-static void test_paths_begin_where_patroni_ran(void **state)
+TEST(test_paths_begin_where_patroni_ran)
 {
     struct settings *settings = settings_new();
     struct node *root = settings_parse(
@@ -48,7 +47,6 @@ static void test_paths_begin_where_patroni_ran(void **state)
                   " callbacks: {on_start: ./up.sh x, on_stop: logger a/b, on_reload: A=b/c run},"
                   " parameters: {archive_command: bin/push}}}");
 
-    (void)state;
     inherit_directory(&settings->tree, root, "/srv");
     assert_tree(
         settings, root,
@@ -56,14 +54,4 @@ static void test_paths_begin_where_patroni_ran(void **state)
         "bin_dir: /bin,"
         " callbacks: {on_start: /srv/up.sh x, on_stop: logger a/b, on_reload: A=b/c run},"
         " parameters: {archive_command: bin/push}}}");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_variables_of_the_service_come_along),
-        cmocka_unit_test(test_paths_begin_where_patroni_ran),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,9 +31,8 @@ static void expect(
     }
 }
 
-static void test_each_node_of_a_whole_cluster_may_stop(void **state)
+TEST(test_each_node_of_a_whole_cluster_may_stop)
 {
-    (void)state;
     expect("n1", THREE, STRICT, STOP_OK, "takes over");
     expect("n2", THREE, STRICT, STOP_OK, "n1 remains the primary");
     expect("n1", WITH(WITNESS), "{}", STOP_OK, "takes over");
@@ -41,9 +40,8 @@ static void test_each_node_of_a_whole_cluster_may_stop(void **state)
     expect("n2", THREE "request: {kind: switchover, at: later}", "{}", STOP_OK, "n1 remains");
 }
 
-static void test_only_voters_that_stay_make_the_majority(void **state)
+TEST(test_only_voters_that_stay_make_the_majority)
 {
-    (void)state;
     expect("n2", WITH(REPLICA("n3", "voter: true")), "{}", STOP_NOT_NOW, "n3 is down");
     expect("n3", WITH(REPLICA("n3", "voter: true")), "{}", STOP_OK, "n1 remains");
     expect("n2", WITH(REPLICA("n3", UP ", stopping: true")), "{}", STOP_NOT_NOW, "n3 is down");
@@ -55,9 +53,8 @@ static void test_only_voters_that_stay_make_the_majority(void **state)
     expect("n3", WITH(REPLICA("n3", "novote: true")), "{}", STOP_OK, "n1 remains");
 }
 
-static void test_the_others_need_a_primary(void **state)
+TEST(test_the_others_need_a_primary)
 {
-    (void)state;
     expect("n1", "members: [" PRIMARY "]", "{}", STOP_NEVER, "no other node");
     expect("n2", "members: []", "{}", STOP_NOT_NOW, "no primary");
     expect("n2", THREE "pause: true", "{}", STOP_NOT_NOW, "paused");
@@ -72,9 +69,8 @@ static void test_the_others_need_a_primary(void **state)
 #define LACKING(name) \
     REPLICA(name, UP ", lacks_slot_copy: true, slots_at_risk: 'cdc,hourly', slots_at_risk_count: 9")
 
-static void test_the_primary_waits_until_a_replica_has_its_logical_slots(void **state)
+TEST(test_the_primary_waits_until_a_replica_has_its_logical_slots)
 {
-    (void)state;
     expect(
         "n1", "members: [" PRIMARY LACKING("n2") LACKING("n3") "]", "{}", STOP_NOT_NOW,
         "logical slot");
@@ -85,9 +81,8 @@ static void test_the_primary_waits_until_a_replica_has_its_logical_slots(void **
         "n3 would lose \"cdc\", \"hourly\" and 7 more");
 }
 
-static void test_commits_must_go_on(void **state)
+TEST(test_commits_must_go_on)
 {
-    (void)state;
     expect("n1", WITH(WITNESS), STRICT, STOP_NEVER, "all commits would wait");
     expect("n2", WITH(WITNESS), STRICT, STOP_NEVER, "all commits would wait");
     expect("n2", WITH(WITNESS), "synchronous_mode_strict: true", STOP_OK, "n1 remains");
@@ -101,9 +96,8 @@ static void test_commits_must_go_on(void **state)
 
 #define HUNG(name) REPLICA(name, UP ", replay_hangs: true, cannot_take_over: hangs")
 
-static void test_a_replica_whose_replay_hangs_stands_in_for_no_node(void **state)
+TEST(test_a_replica_whose_replay_hangs_stands_in_for_no_node)
 {
-    (void)state;
     expect("n1", WITH(HUNG("n3")), "{}", STOP_NOT_NOW, "n3 has stopped replaying");
     expect("n2", WITH(HUNG("n3")), "{}", STOP_NOT_NOW, "n3 has stopped replaying");
     expect("n3", WITH(HUNG("n3")), "{}", STOP_OK, "n1 remains");
@@ -116,9 +110,8 @@ static void test_a_replica_whose_replay_hangs_stands_in_for_no_node(void **state
 
 #define STARTING(more) "{name: n3, role: replica, state: starting, " more "},"
 
-static void test_the_only_replica_that_streams_waits_for_another_one(void **state)
+TEST(test_the_only_replica_that_streams_waits_for_another_one)
 {
-    (void)state;
     expect("n2", WITH(STARTING(UP)), "{}", STOP_NOT_NOW, "only one machine; n3 is not streaming");
     expect("n1", WITH(STARTING(UP)), "{}", STOP_NOT_NOW, "only one replica is streaming");
     expect(
@@ -129,9 +122,8 @@ static void test_the_only_replica_that_streams_waits_for_another_one(void **stat
         STOP_NOT_NOW, "n3 is not streaming");
 }
 
-static void test_a_stop_that_takes_no_last_copy_need_not_wait_for_a_replica(void **state)
+TEST(test_a_stop_that_takes_no_last_copy_need_not_wait_for_a_replica)
 {
-    (void)state;
     expect("n3", WITH(STARTING(UP)), "{}", STOP_OK, "n1 remains");
     expect("w", WITH(STARTING(UP) WITNESS), "{}", STOP_OK, "n1 remains");
     expect("n2", WITH(WITNESS), "{}", STOP_OK, "n1 remains");
@@ -144,30 +136,12 @@ static void test_a_stop_that_takes_no_last_copy_need_not_wait_for_a_replica(void
         "{}", STOP_OK, "n1 remains");
 }
 
-static void test_the_archive_must_get_no_gap(void **state)
+TEST(test_the_archive_must_get_no_gap)
 {
-    (void)state;
     expect("n1", THREE BACKLOG, "{}", STOP_NOT_NOW, "gap");
     expect("n2", THREE BACKLOG, "{}", STOP_OK, "n1 remains");
     expect("n1", THREE BACKLOG, "postgresql: {parameters: {wal_keep_size: 1GB}}", STOP_OK, "over");
     expect(
         "n2", THREE "findings: [{member: n2, code: old_wal_waits, level: warning, text: waits}]",
         "{}", STOP_NOT_NOW, "has not been archived yet");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_node_of_a_whole_cluster_may_stop),
-        cmocka_unit_test(test_only_voters_that_stay_make_the_majority),
-        cmocka_unit_test(test_the_others_need_a_primary),
-        cmocka_unit_test(test_the_primary_waits_until_a_replica_has_its_logical_slots),
-        cmocka_unit_test(test_commits_must_go_on),
-        cmocka_unit_test(test_a_replica_whose_replay_hangs_stands_in_for_no_node),
-        cmocka_unit_test(test_the_only_replica_that_streams_waits_for_another_one),
-        cmocka_unit_test(test_a_stop_that_takes_no_last_copy_need_not_wait_for_a_replica),
-        cmocka_unit_test(test_the_archive_must_get_no_gap),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 #include "conf/tree_json.h"
 #include "tests/lib/test.h"
 
-static void test_a_member_gets_on_only_if_its_replay_is_further_than_ever(void **state)
+TEST(test_a_member_gets_on_only_if_its_replay_is_further_than_ever)
 {
     static const struct {
         const char *member;
@@ -24,7 +24,6 @@ static void test_a_member_gets_on_only_if_its_replay_is_further_than_ever(void *
     static char memory[4096];
     struct waiting waiting = {.moved_ms = 0};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(looks); i++) {
         const char *json = looks[i].member;
         struct node *member = NULL;
@@ -38,13 +37,4 @@ static void test_a_member_gets_on_only_if_its_replay_is_further_than_ever(void *
     }
     waiting_note_progress(&waiting, NULL, 100);
     assert_int_equal(waiting.moved_ms, ARRAY_SIZE(looks));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_member_gets_on_only_if_its_replay_is_further_than_ever),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

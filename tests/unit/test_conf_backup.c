@@ -24,7 +24,7 @@ static void read_with(const char *key, const char *value)
     conf_dynamic_read(&dynamic, &tree, root, &problems);
 }
 
-static void test_a_stanza_alone_asks_for_daily_backups_and_for_no_expiry(void **state)
+TEST(test_a_stanza_alone_asks_for_daily_backups_and_for_no_expiry)
 {
     const struct backups_order order = {
         .program = &(struct backups_program){0          },
@@ -32,7 +32,6 @@ static void test_a_stanza_alone_asks_for_daily_backups_and_for_no_expiry(void **
     };
     struct backups_call call;
 
-    (void)state;
     read_with("ttl", "2");
     assert_int_equal(problems.count, 0);
     assert_int_equal(dynamic.backup.every_ms, 86400000);
@@ -44,12 +43,11 @@ static void test_a_stanza_alone_asks_for_daily_backups_and_for_no_expiry(void **
     assert_int_equal(dynamic.backup.at_ms, 86340000);
 }
 
-static void test_a_section_backup_stays_the_users_own(void **state)
+TEST(test_a_section_backup_stays_the_users_own)
 {
     struct tree tree;
     struct node *root;
 
-    (void)state;
     tree_init(&tree, memory, sizeof memory);
     root = tree_map(&tree);
     tree_put_path(&tree, root, "backup.stanza", tree_string(&tree, "main"));
@@ -59,7 +57,7 @@ static void test_a_section_backup_stays_the_users_own(void **state)
     assert_true(conf_dynamic_validate(&tree, root, NULL, &problems));
 }
 
-static void test_a_wrong_value_is_an_error_and_turns_backups_off(void **state)
+TEST(test_a_wrong_value_is_an_error_and_turns_backups_off)
 {
     static const char *const cases[][2] = {
         {"auto_backup.stanza",    "a b"        },
@@ -73,7 +71,6 @@ static void test_a_wrong_value_is_an_error_and_turns_backups_off(void **state)
         {"auto_backup.at",        "02:00+01:00"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         read_with(cases[i][0], cases[i][1]);
         assert_int_equal(problems.error_count, 1);
@@ -82,11 +79,10 @@ static void test_a_wrong_value_is_an_error_and_turns_backups_off(void **state)
     }
 }
 
-static void test_odd_paths_pass_the_shell_and_postgresql_unchanged(void **state)
+TEST(test_odd_paths_pass_the_shell_and_postgresql_unchanged)
 {
     char command[BACKUP_COMMAND_SIZE];
 
-    (void)state;
     read_with("auto_backup.directory", "/srv/100%p of $HOME");
     backup_print_wal_command(&dynamic.backup, "/it's", BACKUP_PUSH, command);
     assert_string_equal(
@@ -94,15 +90,14 @@ static void test_odd_paths_pass_the_shell_and_postgresql_unchanged(void **state)
                  "--pg1-path='/it'\\''s' archive-push %p");
 }
 
-static void test_the_key_that_asked_for_the_mark_still_loads(void **state)
+TEST(test_the_key_that_asked_for_the_mark_still_loads)
 {
-    (void)state;
     read_with("auto_backup.require_mark", "true");
     assert_int_equal(problems.count, 0);
     assert_non_null(dynamic.backup.stanza);
 }
 
-static void test_wal_waits_only_for_repositories_that_other_members_may_use(void **state)
+TEST(test_wal_waits_only_for_repositories_that_other_members_may_use)
 {
     static const struct {
         const char *every;
@@ -117,7 +112,6 @@ static void test_wal_waits_only_for_repositories_that_other_members_may_use(void
     };
     char command[BACKUP_COMMAND_SIZE];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const bool locks = (cases[i].required | cases[i].known.own) != 0;
 
@@ -130,25 +124,9 @@ static void test_wal_waits_only_for_repositories_that_other_members_may_use(void
     }
 }
 
-static void test_only_the_default_of_an_error_for_damaged_pages_is_overridden(void **state)
+TEST(test_only_the_default_of_an_error_for_damaged_pages_is_overridden)
 {
-    (void)state;
     assert_true(backups_refuses_bad_pages("disabled.\n\ndefault: y\n"));
     assert_false(backups_refuses_bad_pages("disabled.\n\ncurrent: true\ndefault: y\n"));
     assert_false(backups_refuses_bad_pages(""));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_stanza_alone_asks_for_daily_backups_and_for_no_expiry),
-        cmocka_unit_test(test_a_section_backup_stays_the_users_own),
-        cmocka_unit_test(test_a_wrong_value_is_an_error_and_turns_backups_off),
-        cmocka_unit_test(test_odd_paths_pass_the_shell_and_postgresql_unchanged),
-        cmocka_unit_test(test_the_key_that_asked_for_the_mark_still_loads),
-        cmocka_unit_test(test_wal_waits_only_for_repositories_that_other_members_may_use),
-        cmocka_unit_test(test_only_the_default_of_an_error_for_damaged_pages_is_overridden),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

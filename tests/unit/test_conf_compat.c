@@ -3,7 +3,7 @@
 #include "base/log_format.h"
 #include "tests/lib/settings.h"
 
-static void test_fields_of_a_line_come_as_a_text_or_a_list(void **state)
+TEST(test_fields_of_a_line_come_as_a_text_or_a_list)
 {
     static const struct {
         const char *yaml;
@@ -29,7 +29,6 @@ static void test_fields_of_a_line_come_as_a_text_or_a_list(void **state)
         {"format: ['a)b']",                                                NULL,                                 "\"a)b\" is not a log field",          true,  true },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct node *root = settings_parse(settings, cases[i].yaml);
@@ -53,7 +52,7 @@ static void test_fields_of_a_line_come_as_a_text_or_a_list(void **state)
     }
 }
 
-static void test_ciphers_are_those_of_gnutls_or_a_list_of_openssl(void **state)
+TEST(test_ciphers_are_those_of_gnutls_or_a_list_of_openssl)
 {
     static const struct {
         const char *yaml;
@@ -70,7 +69,6 @@ static void test_ciphers_are_those_of_gnutls_or_a_list_of_openssl(void **state)
         {"'NORMALLY'",                                       true },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct node *node = settings_parse(settings, cases[i].yaml);
@@ -85,14 +83,4 @@ static void test_ciphers_are_those_of_gnutls_or_a_list_of_openssl(void **state)
             assert_string_equal(got, node->text);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_fields_of_a_line_come_as_a_text_or_a_list),
-        cmocka_unit_test(test_ciphers_are_those_of_gnutls_or_a_list_of_openssl),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

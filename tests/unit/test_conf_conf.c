@@ -37,12 +37,11 @@ static struct conf read_yaml(struct settings *settings, const char *yaml)
     return conf;
 }
 
-static void test_the_least_settings_are_enough(void **state)
+TEST(test_the_least_settings_are_enough)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_as(settings, GOOD, CONF_CHECK_STRICT);
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_string_equal(conf.scope, "demo");
     assert_string_equal(conf.raft.bind_addr.host, "10.0.0.1");
@@ -56,7 +55,7 @@ static void test_the_least_settings_are_enough(void **state)
 }
 
 /* A slash at the end is common in settings files. What we put beside the directory is not in it. */
-static void test_a_path_is_that_of_postgresql_however_it_is_written(void **state)
+TEST(test_a_path_is_that_of_postgresql_however_it_is_written)
 {
     static const struct {
         const char *text;
@@ -68,7 +67,6 @@ static void test_a_path_is_that_of_postgresql_however_it_is_written(void **state
         {"data",        "data"   }
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[512];
@@ -85,7 +83,7 @@ static void test_a_path_is_that_of_postgresql_however_it_is_written(void **state
     }
 }
 
-static void test_everything_that_is_missing_is_named_at_once(void **state)
+TEST(test_everything_that_is_missing_is_named_at_once)
 {
     static const char *const missing[] = {
         "s.yaml: scope: missing",
@@ -101,7 +99,6 @@ static void test_everything_that_is_missing_is_named_at_once(void **state)
     };
     struct settings *settings = settings_new();
 
-    (void)state;
     (void)read_yaml(settings, "{}");
     for (size_t i = 0; i < ARRAY_SIZE(missing); i++) {
         settings_assert_error(settings, missing[i]);
@@ -109,16 +106,15 @@ static void test_everything_that_is_missing_is_named_at_once(void **state)
     settings_assert_counts(settings, ARRAY_SIZE(missing), 0);
 }
 
-static void test_the_command_line_requires_nothing(void **state)
+TEST(test_the_command_line_requires_nothing)
 {
     struct settings *settings = settings_new();
 
-    (void)state;
     (void)read_as(settings, "{}", CONF_CHECK_CTL);
     settings_assert_counts(settings, 0, 0);
 }
 
-static void test_wrong_values_are_refused_with_place_and_reason(void **state)
+TEST(test_wrong_values_are_refused_with_place_and_reason)
 {
     static const struct {
         const char *yaml;
@@ -207,7 +203,6 @@ static void test_wrong_values_are_refused_with_place_and_reason(void **state)
         {NAMES API RAFT "witness: true\n" POSTGRESQL,                                                    "a witness does not run PostgreSQL"                            },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
 
@@ -219,7 +214,7 @@ static void test_wrong_values_are_refused_with_place_and_reason(void **state)
 #define GOOD_WITH_PASSWORD(password) \
     NAMES API POSTGRESQL "raft: {self_addr: 'a:1', password: " password "}\n"
 
-static void test_a_member_starts_with_what_only_a_new_node_is_refused(void **state)
+TEST(test_a_member_starts_with_what_only_a_new_node_is_refused)
 {
     static const struct {
         const char *yaml;
@@ -235,7 +230,6 @@ static void test_a_member_starts_with_what_only_a_new_node_is_refused(void **sta
         {GOOD "bootstrap: {dcs: {slots: {a: {database: b, plugin: c}}}}", "wal_level: logical"                         },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct conf conf = read_as(settings, cases[i].yaml, CONF_CHECK_START);
@@ -247,25 +241,23 @@ static void test_a_member_starts_with_what_only_a_new_node_is_refused(void **sta
     }
 }
 
-static void test_passwords_are_never_shown(void **state)
+TEST(test_passwords_are_never_shown)
 {
     struct settings *settings = settings_new();
 
-    (void)state;
     (void)read_yaml(
         settings, NAMES API POSTGRESQL "raft: {self_addr: 'a:1', password: [hush, hush]}");
     settings_assert_error(settings, "raft.password: a list is not valid");
     assert_false(settings_has_problem(settings, true, "hush"));
 }
 
-static void test_a_loopback_address_is_refused_when_validating_and_else_warned_of(void **state)
+TEST(test_a_loopback_address_is_refused_when_validating_and_else_warned_of)
 {
     static const char yaml[] = NAMES POSTGRESQL
         "restapi: {listen: '*:8008', connect_address: '127.0.0.1:8008'}\n"
         "raft: {self_addr: 'pg:2222', partner_addrs: ['PG.:2223'], password: 8c2f51d07be94a36}";
     struct settings *settings = settings_new();
 
-    (void)state;
     (void)read_as(settings, yaml, CONF_CHECK_START);
     settings_assert_counts(settings, 0, 1);
     settings_assert_warning(settings, "\"127.0.0.1\" is not reachable from other nodes");
@@ -273,7 +265,7 @@ static void test_a_loopback_address_is_refused_when_validating_and_else_warned_o
     settings_assert_error(settings, "\"127.0.0.1\" is not reachable from other nodes");
 }
 
-static void test_an_api_on_the_loopback_gets_the_address_that_other_machines_know(void **state)
+TEST(test_an_api_on_the_loopback_gets_the_address_that_other_machines_know)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_as(
@@ -281,14 +273,13 @@ static void test_an_api_on_the_loopback_gets_the_address_that_other_machines_kno
         NAMES RAFT POSTGRESQL "restapi: {listen: '*:8008', connect_address: '127.0.0.1:8009'}",
         CONF_CHECK_STRICT);
 
-    (void)state;
     settings_assert_counts(settings, 0, 1);
     settings_assert_warning(settings, "so \"10.0.0.1\" from raft.self_addr is used");
     assert_string_equal(conf.restapi.connect_address.host, "10.0.0.1");
     assert_int_equal(conf.restapi.connect_address.port, 8009);
 }
 
-static void test_what_is_unknown_is_warned_of_and_told_where_it_belongs(void **state)
+TEST(test_what_is_unknown_is_warned_of_and_told_where_it_belongs)
 {
     static const struct {
         const char *yaml;
@@ -324,7 +315,6 @@ static void test_what_is_unknown_is_warned_of_and_told_where_it_belongs(void **s
          "tags.nosync: contradicts tags.sync_priority and overrides it"                                                },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[2048];
@@ -336,7 +326,7 @@ static void test_what_is_unknown_is_warned_of_and_told_where_it_belongs(void **s
     }
 }
 
-static void test_names_that_were_mistyped_are_told_with_the_right_ones(void **state)
+TEST(test_names_that_were_mistyped_are_told_with_the_right_ones)
 {
     static const struct {
         const char *yaml;
@@ -353,7 +343,6 @@ static void test_names_that_were_mistyped_are_told_with_the_right_ones(void **st
         {"max_connections: 200",                                         "belong in postgresql.parameter"           },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[2048];
@@ -365,7 +354,7 @@ static void test_names_that_were_mistyped_are_told_with_the_right_ones(void **st
     }
 }
 
-static void test_custom_methods_are_no_unknown_settings(void **state)
+TEST(test_custom_methods_are_no_unknown_settings)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_yaml(
@@ -374,7 +363,6 @@ static void test_custom_methods_are_no_unknown_settings(void **state)
         "postgresql: {listen: 'h:1', connect_address: 'h:1', data_dir: /d, " USERS ",\n"
         " create_replica_methods: [wal_g, basebackup], wal_g: {command: /w, no_leader: true}}");
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_string_equal(node_text(tree_get(conf.bootstrap.custom, "command")), "/c");
     assert_int_equal(conf.postgresql.create_replica_methods->count, 2);
@@ -384,7 +372,7 @@ static void test_custom_methods_are_no_unknown_settings(void **state)
  * Each would be taken, and then keep PostgreSQL from starting, serving or being managed. What
  * stands in the file of a node is refused as what is to be decided for all of them.
  */
-static void test_what_would_be_deadly_later_is_refused_wherever_it_is_given(void **state)
+TEST(test_what_would_be_deadly_later_is_refused_wherever_it_is_given)
 {
     static const struct {
         const char *yaml;  /* Below postgresql. */
@@ -416,7 +404,6 @@ static void test_what_would_be_deadly_later_is_refused_wherever_it_is_given(void
         {"parameters: {default_transaction_isolation: repeatable read}",      NULL                           },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char yaml[2048];
 
@@ -448,7 +435,7 @@ static void test_what_would_be_deadly_later_is_refused_wherever_it_is_given(void
 }
 
 /* Scripts and templates of others write such files, and people copy them as they are. */
-static void test_a_variable_that_nobody_has_filled_in_is_no_value(void **state)
+TEST(test_a_variable_that_nobody_has_filled_in_is_no_value)
 {
     static const struct {
         const char *yaml;
@@ -465,7 +452,6 @@ static void test_a_variable_that_nobody_has_filled_in_is_no_value(void **state)
         {"log: {dir: '/var/log/a$b'}",                                  NULL,     NULL},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[1024];
@@ -483,7 +469,7 @@ static void test_a_variable_that_nobody_has_filled_in_is_no_value(void **state)
 }
 
 /* Many files have all parameters there, and some of them count only for the whole cluster. */
-static void test_parameters_of_a_node_that_do_not_count_are_named(void **state)
+TEST(test_parameters_of_a_node_that_do_not_count_are_named)
 {
     static const struct {
         const char *cluster; /* Below bootstrap.dcs. */
@@ -513,7 +499,6 @@ static void test_parameters_of_a_node_that_do_not_count_are_named(void **state)
         {"",                                                                            "synchronous_mode: true",           "set it at the same level as ttl"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[1024];
@@ -532,7 +517,7 @@ static void test_parameters_of_a_node_that_do_not_count_are_named(void **state)
     }
 }
 
-static void test_a_user_for_rewinds_that_could_not_log_in_is_named(void **state)
+TEST(test_a_user_for_rewinds_that_could_not_log_in_is_named)
 {
     static const struct {
         const char *line;
@@ -546,7 +531,6 @@ static void test_a_user_for_rewinds_that_could_not_log_in_is_named(void **state)
         {"host all all all md5",            "rewind: {username: rewinder, password: x}", false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[1024];
@@ -565,11 +549,10 @@ static void test_a_user_for_rewinds_that_could_not_log_in_is_named(void **state)
     }
 }
 
-static void test_a_recovery_target_of_a_node_is_named(void **state)
+TEST(test_a_recovery_target_of_a_node_is_named)
 {
     struct settings *settings = settings_new();
 
-    (void)state;
     (void)read_as(
         settings,
         NAMES API RAFT "postgresql: {listen: 'h:1', connect_address: 'h:1', data_dir: /d, " USERS
@@ -580,7 +563,7 @@ static void test_a_recovery_target_of_a_node_is_named(void **state)
 }
 
 /* Nobody is told but the log of a replica that never comes. */
-static void test_access_lines_that_let_no_replica_in_are_named(void **state)
+TEST(test_access_lines_that_let_no_replica_in_are_named)
 {
     static const struct {
         const char *bootstrap;
@@ -602,7 +585,6 @@ static void test_access_lines_that_let_no_replica_in_are_named(void **state)
         {"",                                                          ", parameters: {hba_file: /x}",     NULL                                         },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[1024];
@@ -621,7 +603,7 @@ static void test_access_lines_that_let_no_replica_in_are_named(void **state)
     }
 }
 
-static void test_roles_of_a_new_cluster_have_options_of_create_role(void **state)
+TEST(test_roles_of_a_new_cluster_have_options_of_create_role)
 {
     static const struct {
         const char *option;
@@ -641,7 +623,6 @@ static void test_roles_of_a_new_cluster_have_options_of_create_role(void **state
         {"[a]",                                      false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[1024];
@@ -659,7 +640,7 @@ static void test_roles_of_a_new_cluster_have_options_of_create_role(void **state
 }
 
 /* The data directory is made before its roles: what fails there fails for ever. */
-static void test_roles_that_could_not_be_made_are_refused(void **state)
+TEST(test_roles_that_could_not_be_made_are_refused)
 {
     static const struct {
         const char *users;
@@ -680,7 +661,6 @@ static void test_roles_that_could_not_be_made_are_refused(void **state)
         {"{postgres: {options: [nologin]}}",                                         "would lock out the daemon"          },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[1024];
@@ -696,7 +676,7 @@ static void test_roles_that_could_not_be_made_are_refused(void **state)
 }
 
 /* Everybody's files have some of these, because the samples do. */
-static void test_ignored_settings_are_warned_of_only_if_they_ask_for_something(void **state)
+TEST(test_ignored_settings_are_warned_of_only_if_they_ask_for_something)
 {
     static const struct {
         const char *yaml;
@@ -722,7 +702,6 @@ static void test_ignored_settings_are_warned_of_only_if_they_ask_for_something(v
         {"log: {loggers: {urllib3: INFO}}",                                        "log.loggers: has no effect here"                 },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[1024];
@@ -736,7 +715,7 @@ static void test_ignored_settings_are_warned_of_only_if_they_ask_for_something(v
     }
 }
 
-static void test_tags_that_are_false_are_neither_shown_nor_warned_of(void **state)
+TEST(test_tags_that_are_false_are_neither_shown_nor_warned_of)
 {
     static const char all[] =
         "{clonefrom: false, nofailover: no, noloadbalance: off, nosync: false, nostream: false}";
@@ -744,7 +723,6 @@ static void test_tags_that_are_false_are_neither_shown_nor_warned_of(void **stat
     struct conf conf;
     char yaml[1024];
 
-    (void)state;
     (void)snprintf(yaml, sizeof yaml, GOOD "tags: %s\n", all);
     conf = read_yaml(settings, yaml);
     settings_assert_counts(settings, 0, 0);
@@ -753,11 +731,10 @@ static void test_tags_that_are_false_are_neither_shown_nor_warned_of(void **stat
     assert_int_equal(conf.tags.all->count, 3);
 }
 
-static void test_a_method_without_a_command_is_refused(void **state)
+TEST(test_a_method_without_a_command_is_refused)
 {
     struct settings *settings = settings_new();
 
-    (void)state;
     (void)read_yaml(
         settings, NAMES API RAFT
         "postgresql: {listen: 'h:1', connect_address: 'h:1', data_dir: /d, " USERS ",\n"
@@ -765,27 +742,25 @@ static void test_a_method_without_a_command_is_refused(void **state)
     settings_assert_error(settings, "\"wal_g\" has no command");
 }
 
-static void test_an_empty_log_format_means_the_usual_one(void **state)
+TEST(test_an_empty_log_format_means_the_usual_one)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_yaml(settings, GOOD "log: {format: ''}");
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_null(conf.log.format);
 }
 
-static void test_a_witness_needs_no_postgresql(void **state)
+TEST(test_a_witness_needs_no_postgresql)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_yaml(settings, NAMES API RAFT "witness: true\n");
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_true(conf.witness);
 }
 
-static void test_tags_agree_whichever_way_they_are_written(void **state)
+TEST(test_tags_agree_whichever_way_they_are_written)
 {
     static const struct {
         const char *tags;
@@ -801,7 +776,6 @@ static void test_tags_agree_whichever_way_they_are_written(void **state)
         {"{nofailover: false, failover_priority: 0}", false, 1},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         struct conf conf;
@@ -814,9 +788,8 @@ static void test_tags_agree_whichever_way_they_are_written(void **state)
     }
 }
 
-static void test_nosync_wins_over_sync_priority(void **state)
+TEST(test_nosync_wins_over_sync_priority)
 {
-    (void)state;
     assert_false(read_yaml(settings_new(), GOOD).tags.nosync);
     assert_true(read_yaml(settings_new(), GOOD "tags: {sync_priority: 0}").tags.nosync);
     assert_true(read_yaml(settings_new(), GOOD "tags: {nosync: on, sync_priority: 5}").tags.nosync);
@@ -824,7 +797,7 @@ static void test_nosync_wins_over_sync_priority(void **state)
         read_yaml(settings_new(), GOOD "tags: {nosync: no, sync_priority: 0}").tags.nosync);
 }
 
-static void test_words_may_be_one_text_with_commas(void **state)
+TEST(test_words_may_be_one_text_with_commas)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_yaml(
@@ -832,7 +805,6 @@ static void test_words_may_be_one_text_with_commas(void **state)
         "restapi: {listen: 'h:1', connect_address: 'h:1', allowlist: 'a, 10.0.0.0/8 ,b'}\n"
         "raft: {self_addr: 'a:1', partner_addrs: 'b:1,c:1', password: 8c2f51d07be94a36}\n");
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_int_equal(conf.restapi.allowlist->count, 3);
     assert_string_equal(conf.restapi.allowlist->first->next->text, "10.0.0.0/8");
@@ -841,7 +813,7 @@ static void test_words_may_be_one_text_with_commas(void **state)
 }
 
 /* As in a tutorial that gives all nodes the same list. */
-static void test_addresses_may_lack_a_port_and_partners_have_the_node_itself(void **state)
+TEST(test_addresses_may_lack_a_port_and_partners_have_the_node_itself)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_yaml(
@@ -849,7 +821,6 @@ static void test_addresses_may_lack_a_port_and_partners_have_the_node_itself(voi
         "restapi: {listen: ':8008', connect_address: h1}\n"
         "raft: {self_addr: h1, partner_addrs: [h1, h2, 'h3:9'], password: 8c2f51d07be94a36}");
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_string_equal(conf.restapi.listen.host, "*");
     assert_int_equal(conf.restapi.connect_address.port, 8008);
@@ -860,13 +831,12 @@ static void test_addresses_may_lack_a_port_and_partners_have_the_node_itself(voi
     assert_int_equal(conf.raft.partner_addrs.items[1].port, 9);
 }
 
-static void test_more_partners_than_there_is_room_for_are_refused(void **state)
+TEST(test_more_partners_than_there_is_room_for_are_refused)
 {
     struct settings *settings = settings_new();
     char yaml[2048] = NAMES API POSTGRESQL "raft: {self_addr: 'a:1', password: s, partner_addrs: [";
     struct conf conf;
 
-    (void)state;
     for (int i = 0; i <= CONF_PARTNERS_MAX; i++) {
         const size_t length = strlen(yaml);
 
@@ -878,20 +848,19 @@ static void test_more_partners_than_there_is_room_for_are_refused(void **state)
     assert_int_equal(conf.raft.partner_addrs.count, CONF_PARTNERS_MAX);
 }
 
-static void test_ctl_falls_back_to_the_api_s_settings(void **state)
+TEST(test_ctl_falls_back_to_the_api_s_settings)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_as(
         settings, "restapi: {authentication: {username: u, password: p}, cafile: /ca}\n",
         CONF_CHECK_CTL);
 
-    (void)state;
     assert_string_equal(conf.ctl.authentication.username, "u");
     assert_string_equal(conf.ctl.authentication.password, "p");
     assert_string_equal(conf.ctl.cacert, "/ca");
 }
 
-static void test_a_login_in_one_text_counts(void **state)
+TEST(test_a_login_in_one_text_counts)
 {
     static const struct {
         const char *yaml;
@@ -907,7 +876,6 @@ static void test_a_login_in_one_text_counts(void **state)
         {"restapi: {auth: ':p'}",                                              NULL, NULL,  NULL},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct conf conf = read_as(settings, cases[i].yaml, CONF_CHECK_CTL);
@@ -923,7 +891,7 @@ static void test_a_login_in_one_text_counts(void **state)
     }
 }
 
-static void test_the_node_s_postgresql_stands_over_the_cluster_s(void **state)
+TEST(test_the_node_s_postgresql_stands_over_the_cluster_s)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_yaml(
@@ -937,7 +905,6 @@ static void test_the_node_s_postgresql_stands_over_the_cluster_s(void **state)
                   " authentication: {superuser: {username: evil}}}");
     struct conf_postgresql postgresql;
 
-    (void)state;
     conf_postgresql_read(&postgresql, &settings->tree, &conf, cluster, &settings->problems);
     settings_assert_counts(settings, 0, 0);
     assert_string_equal(postgresql.listen.host, "h");
@@ -968,27 +935,25 @@ static void assert_change(
 }
 
 /* Templates leave them empty. */
-static void test_an_empty_text_is_the_default(void **state)
+TEST(test_an_empty_text_is_the_default)
 {
     struct settings *settings = settings_new();
     const struct conf conf = read_yaml(settings, GOOD "bootstrap: {method: '', odd: 1}");
 
-    (void)state;
     assert_string_equal(conf.bootstrap.method, "initdb");
 }
 
-static void test_a_log_level_has_two_names_as_in_python(void **state)
+TEST(test_a_log_level_has_two_names_as_in_python)
 {
     struct settings *settings = settings_new();
     const struct conf old = read_yaml(settings, GOOD "log: {level: warn}");
     const struct conf now = read_yaml(settings, GOOD "log: {level: WARNING}");
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_int_equal(old.log.level, now.log.level);
 }
 
-static void test_a_reload_tells_what_changed(void **state)
+TEST(test_a_reload_tells_what_changed)
 {
     struct settings *settings = settings_new();
     const struct conf old = read_yaml(settings, GOOD "tags: {a: 1}\nlog: {level: INFO}\n");
@@ -1000,7 +965,6 @@ static void test_a_reload_tells_what_changed(void **state)
     struct conf_change changes[16];
     const size_t count = conf_diff(&old, &now, changes, ARRAY_SIZE(changes));
 
-    (void)state;
     assert_int_equal(count, 4); /* log.level is the default, written or not. */
     assert_change(changes, count, "name", true);
     assert_change(changes, count, "tags", false);
@@ -1011,7 +975,7 @@ static void test_a_reload_tells_what_changed(void **state)
 }
 
 /* A daemon has started with one file and reloads another. */
-static void test_what_needs_a_restart_keeps_its_value_until_then(void **state)
+TEST(test_what_needs_a_restart_keeps_its_value_until_then)
 {
 #define WITNESS NAMES "witness: true\n" API RAFT
     static const struct {
@@ -1031,7 +995,6 @@ static void test_what_needs_a_restart_keeps_its_value_until_then(void **state)
         {GOOD "tags: {a: 1}\n", GOOD "tags: {a: 2}\n",                         "tags.a",                                       "2"       },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct conf running = read_yaml(settings, cases[i].running);
@@ -1052,19 +1015,18 @@ static void test_what_needs_a_restart_keeps_its_value_until_then(void **state)
 #undef WITNESS
 }
 
-static void test_a_tree_that_is_full_is_an_error(void **state)
+TEST(test_a_tree_that_is_full_is_an_error)
 {
     struct settings *settings = settings_new();
     const struct node *root = settings_parse(settings, GOOD);
     struct conf conf;
 
-    (void)state;
     settings->tree.size = settings->tree.used + 100;
     conf_read(&conf, &settings->tree, root, "s.yaml", CONF_CHECK_START, &settings->problems);
     settings_assert_error(settings, "the settings are larger than");
 }
 
-static void test_a_server_that_only_this_machine_reaches_is_refused(void **state)
+TEST(test_a_server_that_only_this_machine_reaches_is_refused)
 {
     static const struct {
         const char *listen;
@@ -1076,7 +1038,6 @@ static void test_a_server_that_only_this_machine_reaches_is_refused(void **state
         {"127.0.0.1:5433",          false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[1000];
@@ -1094,11 +1055,10 @@ static void test_a_server_that_only_this_machine_reaches_is_refused(void **state
     }
 }
 
-static void test_the_raft_store_is_outside_the_data_directory(void **state)
+TEST(test_the_raft_store_is_outside_the_data_directory)
 {
     static const char *const dirs[] = {"/data_raft", "/data", "/data/raft"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
         struct settings *settings = settings_new();
         char yaml[1000];
@@ -1114,52 +1074,4 @@ static void test_the_raft_store_is_outside_the_data_directory(void **state)
             settings_assert_error(settings, "raft.data_dir: is inside postgresql.data_dir");
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_least_settings_are_enough),
-        cmocka_unit_test(test_a_path_is_that_of_postgresql_however_it_is_written),
-        cmocka_unit_test(test_everything_that_is_missing_is_named_at_once),
-        cmocka_unit_test(test_the_command_line_requires_nothing),
-        cmocka_unit_test(test_wrong_values_are_refused_with_place_and_reason),
-        cmocka_unit_test(test_a_member_starts_with_what_only_a_new_node_is_refused),
-        cmocka_unit_test(test_passwords_are_never_shown),
-        cmocka_unit_test(test_a_loopback_address_is_refused_when_validating_and_else_warned_of),
-        cmocka_unit_test(test_what_is_unknown_is_warned_of_and_told_where_it_belongs),
-        cmocka_unit_test(test_names_that_were_mistyped_are_told_with_the_right_ones),
-        cmocka_unit_test(test_custom_methods_are_no_unknown_settings),
-        cmocka_unit_test(test_what_would_be_deadly_later_is_refused_wherever_it_is_given),
-        cmocka_unit_test(test_a_variable_that_nobody_has_filled_in_is_no_value),
-        cmocka_unit_test(test_parameters_of_a_node_that_do_not_count_are_named),
-        cmocka_unit_test(test_a_user_for_rewinds_that_could_not_log_in_is_named),
-        cmocka_unit_test(test_a_recovery_target_of_a_node_is_named),
-        cmocka_unit_test(test_access_lines_that_let_no_replica_in_are_named),
-        cmocka_unit_test(test_roles_of_a_new_cluster_have_options_of_create_role),
-        cmocka_unit_test(test_roles_that_could_not_be_made_are_refused),
-        cmocka_unit_test(test_ignored_settings_are_warned_of_only_if_they_ask_for_something),
-        cmocka_unit_test(test_tags_that_are_false_are_neither_shown_nor_warned_of),
-        cmocka_unit_test(test_a_method_without_a_command_is_refused),
-        cmocka_unit_test(test_an_empty_log_format_means_the_usual_one),
-        cmocka_unit_test(test_a_witness_needs_no_postgresql),
-        cmocka_unit_test(test_tags_agree_whichever_way_they_are_written),
-        cmocka_unit_test(test_nosync_wins_over_sync_priority),
-        cmocka_unit_test(test_words_may_be_one_text_with_commas),
-        cmocka_unit_test(test_addresses_may_lack_a_port_and_partners_have_the_node_itself),
-        cmocka_unit_test(test_more_partners_than_there_is_room_for_are_refused),
-        cmocka_unit_test(test_ctl_falls_back_to_the_api_s_settings),
-        cmocka_unit_test(test_a_login_in_one_text_counts),
-        cmocka_unit_test(test_the_node_s_postgresql_stands_over_the_cluster_s),
-        cmocka_unit_test(test_an_empty_text_is_the_default),
-        cmocka_unit_test(test_a_log_level_has_two_names_as_in_python),
-        cmocka_unit_test(test_a_reload_tells_what_changed),
-        cmocka_unit_test(test_what_needs_a_restart_keeps_its_value_until_then),
-        cmocka_unit_test(test_a_tree_that_is_full_is_an_error),
-        cmocka_unit_test(test_a_server_that_only_this_machine_reaches_is_refused),
-        cmocka_unit_test(test_the_raft_store_is_outside_the_data_directory),
-        cmocka_unit_test(test_an_api_on_the_loopback_gets_the_address_that_other_machines_know),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,12 +14,11 @@ static struct conf_dynamic read_yaml(struct settings *settings, const char *yaml
     return dynamic;
 }
 
-static void test_nothing_gives_the_defaults(void **state)
+TEST(test_nothing_gives_the_defaults)
 {
     struct settings *settings = settings_new();
     struct conf_dynamic dynamic;
 
-    (void)state;
     conf_dynamic_read(&dynamic, &settings->tree, NULL, &settings->problems);
     settings_assert_counts(settings, 0, 0);
     assert_int_equal(dynamic.ttl_ms, 2000);
@@ -27,14 +26,13 @@ static void test_nothing_gives_the_defaults(void **state)
     assert_int_equal(dynamic.permanent.count, 0);
 }
 
-static void test_values_with_fractions_and_units(void **state)
+TEST(test_values_with_fractions_and_units)
 {
     struct settings *settings = settings_new();
     const struct conf_dynamic dynamic = read_yaml(
         settings, "ttl: 1.5\nmaximum_lag_on_failover: 16MB\nmember_slots_ttl: 1h\n"
                   "primary_start_timeout: '0'\nfailsafe_mode: yes\n");
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_int_equal(dynamic.ttl_ms, 1500);
     assert_int_equal(dynamic.maximum_lag_on_failover_bytes, 16 << 20);
@@ -43,7 +41,7 @@ static void test_values_with_fractions_and_units(void **state)
     assert_true(dynamic.failsafe_mode);
 }
 
-static void test_a_wrong_value_is_an_error_and_its_default(void **state)
+TEST(test_a_wrong_value_is_an_error_and_its_default)
 {
     static const struct {
         const char *yaml;
@@ -77,7 +75,6 @@ static void test_a_wrong_value_is_an_error_and_its_default(void **state)
         {"[a]",                                              "a list is not valid; specify a map"                              },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct conf_dynamic dynamic = read_yaml(settings, cases[i].yaml);
@@ -90,7 +87,7 @@ static void test_a_wrong_value_is_an_error_and_its_default(void **state)
     }
 }
 
-static void test_a_value_below_the_minimum_of_patroni_is_only_a_warning(void **state)
+TEST(test_a_value_below_the_minimum_of_patroni_is_only_a_warning)
 {
     static const char *const parameters[] = {
         "wal_keep_size: 0",
@@ -105,7 +102,6 @@ static void test_a_value_below_the_minimum_of_patroni_is_only_a_warning(void **s
         "max_prepared_transactions: -1",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(parameters); i++) {
         struct settings *settings = settings_new();
         char yaml[128];
@@ -118,19 +114,18 @@ static void test_a_value_below_the_minimum_of_patroni_is_only_a_warning(void **s
     }
 }
 
-static void test_a_zero_that_patroni_runs_with_is_only_a_warning(void **state)
+TEST(test_a_zero_that_patroni_runs_with_is_only_a_warning)
 {
     struct settings *settings = settings_new();
     const struct conf_dynamic dynamic =
         read_yaml(settings, "{ttl: 0, synchronous_node_count: 0, retry_timeout: 0}");
 
-    (void)state;
     settings_assert_counts(settings, 0, 2);
     assert_int_equal(dynamic.ttl_ms, 2000);
     assert_int_equal(dynamic.synchronous_node_count, 1);
 }
 
-static void test_both_ends_of_a_range_are_inside(void **state)
+TEST(test_both_ends_of_a_range_are_inside)
 {
     static const struct {
         const char *yaml;
@@ -141,7 +136,6 @@ static void test_both_ends_of_a_range_are_inside(void **state)
         {"{ttl: 3600, max_timelines_history: 8}", 3600000, 8},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct conf_dynamic dynamic = read_yaml(settings, cases[i].yaml);
@@ -152,13 +146,12 @@ static void test_both_ends_of_a_range_are_inside(void **state)
     }
 }
 
-static void test_validate_is_false_only_for_errors(void **state)
+TEST(test_validate_is_false_only_for_errors)
 {
     struct settings *settings = settings_new();
     const struct node *good = settings_parse(settings, "ttl: 3\nunheard_of: 1\n");
     const struct node *bad = settings_parse(settings, "ttl: -1\n");
 
-    (void)state;
     assert_true(conf_dynamic_validate(&settings->tree, good, good, &settings->problems));
     settings_assert_warning(settings, "unheard_of: unknown setting; it is kept, but has no effect");
     assert_false(conf_dynamic_validate(&settings->tree, bad, NULL, &settings->problems));
@@ -166,7 +159,7 @@ static void test_validate_is_false_only_for_errors(void **state)
     assert_true(conf_dynamic_validate(&settings->tree, good, good, &settings->problems));
 }
 
-static void test_a_list_in_the_place_of_parameters_or_their_value_is_refused(void **state)
+TEST(test_a_list_in_the_place_of_parameters_or_their_value_is_refused)
 {
     static const char *const cases[][2] = {
         {"postgresql: {parameters: [{work_mem: 8MB}]}",                                              "postgresql.parameters: "        },
@@ -176,7 +169,6 @@ static void test_a_list_in_the_place_of_parameters_or_their_value_is_refused(voi
          "wal_level: "                                                                                                                },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct node *root = settings_parse(settings, cases[i][0]);
@@ -186,7 +178,7 @@ static void test_a_list_in_the_place_of_parameters_or_their_value_is_refused(voi
     }
 }
 
-static void test_a_change_may_bring_no_setting_that_is_unknown(void **state)
+TEST(test_a_change_may_bring_no_setting_that_is_unknown)
 {
     static const struct {
         const char *yaml;
@@ -216,7 +208,6 @@ static void test_a_change_may_bring_no_setting_that_is_unknown(void **state)
         {"check_timeline: true",                        NULL                                                },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct node *before = settings_parse(settings, "odd: 1\npostgresql: {odder: 1}\n");
@@ -232,7 +223,7 @@ static void test_a_change_may_bring_no_setting_that_is_unknown(void **state)
 }
 
 /* It would be decided, and nothing would happen. */
-static void test_a_change_may_set_nothing_in_vain(void **state)
+TEST(test_a_change_may_set_nothing_in_vain)
 {
     static const struct {
         const char *postgresql;
@@ -259,7 +250,6 @@ static void test_a_change_may_set_nothing_in_vain(void **state)
         {"parameters: {port: null}",                          NULL                                             },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct node *before =
@@ -278,13 +268,12 @@ static void test_a_change_may_set_nothing_in_vain(void **state)
     }
 }
 
-static void test_old_names_count_where_the_new_one_is_absent(void **state)
+TEST(test_old_names_count_where_the_new_one_is_absent)
 {
     struct settings *settings = settings_new();
     struct conf_dynamic dynamic =
         read_yaml(settings, "master_start_timeout: 10\nmaster_stop_timeout: 20\n");
 
-    (void)state;
     assert_int_equal(dynamic.primary_start_timeout_ms, 10000);
     assert_int_equal(dynamic.primary_stop_timeout_ms, 20000);
     dynamic = read_yaml(settings, "master_start_timeout: 10\nprimary_start_timeout: 30\n");
@@ -292,7 +281,7 @@ static void test_old_names_count_where_the_new_one_is_absent(void **state)
     settings_assert_counts(settings, 0, 0);
 }
 
-static void test_slots_are_what_patroni_takes_them_for(void **state)
+TEST(test_slots_are_what_patroni_takes_them_for)
 {
     struct settings *settings = settings_new();
     const struct conf_dynamic dynamic = read_yaml(
@@ -306,7 +295,6 @@ static void test_slots_are_what_patroni_takes_them_for(void **state)
         CONF_SLOT_PHYSICAL, CONF_SLOT_PHYSICAL, CONF_SLOT_PHYSICAL, CONF_SLOT_LOGICAL,
         CONF_SLOT_LOGICAL};
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_int_equal(dynamic.permanent.count, ARRAY_SIZE(types));
     for (uint32_t i = 0; i < ARRAY_SIZE(types); i++) {
@@ -318,7 +306,7 @@ static void test_slots_are_what_patroni_takes_them_for(void **state)
 }
 
 /* A server that has such a slot would not start. */
-static void test_a_logical_slot_keeps_its_wal_level(void **state)
+TEST(test_a_logical_slot_keeps_its_wal_level)
 {
     static const struct {
         const char *parameters;
@@ -329,7 +317,6 @@ static void test_a_logical_slot_keeps_its_wal_level(void **state)
         {"postgresql: {parameters: {WAL_LEVEL: Logical}}\n", true },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[160];
@@ -345,7 +332,7 @@ static void test_a_logical_slot_keeps_its_wal_level(void **state)
 }
 
 /* In an emergency a pause must be possible, whatever an older version has let in. */
-static void test_what_is_wrong_already_refuses_no_other_change(void **state)
+TEST(test_what_is_wrong_already_refuses_no_other_change)
 {
     static const char before[] = "slots: {e: {type: logical, database: app, plugin: pgoutput}}\n"
                                  "retry_timeout: soon\n";
@@ -358,7 +345,6 @@ static void test_what_is_wrong_already_refuses_no_other_change(void **state)
         {"loop_wiat: 1\n", false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         char yaml[200];
@@ -372,24 +358,22 @@ static void test_what_is_wrong_already_refuses_no_other_change(void **state)
     }
 }
 
-static void test_the_first_name_of_slots_that_holds_any_wins(void **state)
+TEST(test_the_first_name_of_slots_that_holds_any_wins)
 {
     struct settings *settings = settings_new();
     const struct conf_dynamic dynamic = read_yaml(
         settings, "slots: {}\npermanent_slots: {p: {}}\npermanent_replication_slots: {r: {}}\n");
 
-    (void)state;
     assert_int_equal(dynamic.permanent.count, 1);
     assert_string_equal(dynamic.permanent.items[0].name, "p");
 }
 
-static void test_an_empty_matcher_takes_any_slot(void **state)
+TEST(test_an_empty_matcher_takes_any_slot)
 {
     struct settings *settings = settings_new();
     const struct conf_dynamic dynamic =
         read_yaml(settings, "ignore_slots: [{}, {name: n, type: logical, database: d}]");
 
-    (void)state;
     settings_assert_counts(settings, 0, 0);
     assert_int_equal(dynamic.ignored_slots.count, 2);
     assert_null(dynamic.ignored_slots.items[0].name);
@@ -398,13 +382,12 @@ static void test_an_empty_matcher_takes_any_slot(void **state)
     assert_null(dynamic.ignored_slots.items[1].plugin);
 }
 
-static void test_more_slots_than_there_is_room_for_are_refused(void **state)
+TEST(test_more_slots_than_there_is_room_for_are_refused)
 {
     struct settings *settings = settings_new();
     char yaml[4096] = "slots:\n";
     struct conf_dynamic dynamic;
 
-    (void)state;
     for (int i = 0; i <= CONF_SLOTS_MAX; i++) {
         const size_t length = strlen(yaml);
 
@@ -413,29 +396,4 @@ static void test_more_slots_than_there_is_room_for_are_refused(void **state)
     dynamic = read_yaml(settings, yaml);
     settings_assert_error(settings, "slots.s256: too many slots at \"s256\"");
     assert_int_equal(dynamic.permanent.count, CONF_SLOTS_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nothing_gives_the_defaults),
-        cmocka_unit_test(test_values_with_fractions_and_units),
-        cmocka_unit_test(test_a_wrong_value_is_an_error_and_its_default),
-        cmocka_unit_test(test_both_ends_of_a_range_are_inside),
-        cmocka_unit_test(test_a_zero_that_patroni_runs_with_is_only_a_warning),
-        cmocka_unit_test(test_a_value_below_the_minimum_of_patroni_is_only_a_warning),
-        cmocka_unit_test(test_validate_is_false_only_for_errors),
-        cmocka_unit_test(test_a_change_may_bring_no_setting_that_is_unknown),
-        cmocka_unit_test(test_a_change_may_set_nothing_in_vain),
-        cmocka_unit_test(test_old_names_count_where_the_new_one_is_absent),
-        cmocka_unit_test(test_slots_are_what_patroni_takes_them_for),
-        cmocka_unit_test(test_a_logical_slot_keeps_its_wal_level),
-        cmocka_unit_test(test_what_is_wrong_already_refuses_no_other_change),
-        cmocka_unit_test(test_the_first_name_of_slots_that_holds_any_wins),
-        cmocka_unit_test(test_an_empty_matcher_takes_any_slot),
-        cmocka_unit_test(test_a_list_in_the_place_of_parameters_or_their_value_is_refused),
-        cmocka_unit_test(test_more_slots_than_there_is_room_for_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

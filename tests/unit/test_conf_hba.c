@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "tests/lib/settings.h"
 
-static void test_the_first_line_that_is_about_a_replica_decides(void **state)
+TEST(test_the_first_line_that_is_about_a_replica_decides)
 {
     static const struct {
         const char *lines;
@@ -58,7 +58,6 @@ static void test_the_first_line_that_is_about_a_replica_decides(void **state)
         {"['host replication repl samehost md5']",                                      "localhost",  HBA_LET_IN },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
 
@@ -69,9 +68,8 @@ static void test_the_first_line_that_is_about_a_replica_decides(void **state)
     }
 }
 
-static void test_a_file_is_read_line_by_line(void **state)
+TEST(test_a_file_is_read_line_by_line)
 {
-    (void)state;
 #define LOCAL "# replication\n\nlocal all all peer\nhost replication all 127.0.0.1/32 md5\n"
     assert_int_equal(hba_ask_file("", "repl", NULL), HBA_REFUSED);
     assert_int_equal(hba_ask_file(LOCAL, "repl", NULL), HBA_REFUSED);
@@ -83,7 +81,7 @@ static void test_a_file_is_read_line_by_line(void **state)
     assert_int_equal(hba_ask_file("# \\\nhost replication all all md5", "repl", NULL), HBA_UNKNOWN);
 }
 
-static void test_a_line_that_postgresql_refuses_is_told(void **state)
+TEST(test_a_line_that_postgresql_refuses_is_told)
 {
     static const struct {
         const char *line;
@@ -124,7 +122,6 @@ static void test_a_line_that_postgresql_refuses_is_told(void **state)
         {"all all 10.0.0.1/32 md5",                            "\"all\" is not a connection type; begin with local or host"         },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct problems *problems = test_calloc(1, sizeof *problems);
         struct settings *settings = settings_new();
@@ -143,21 +140,19 @@ static void test_a_line_that_postgresql_refuses_is_told(void **state)
     }
 }
 
-static void test_an_example_has_the_mask_that_postgresql_wants(void **state)
+TEST(test_an_example_has_the_mask_that_postgresql_wants)
 {
     char text[HBA_ADDRESS_SIZE];
 
-    (void)state;
     assert_string_equal(hba_address("10.0.0.1", text), "10.0.0.1/32");
     assert_string_equal(hba_address("fd00::7", text), "fd00::7/128");
     assert_string_equal(hba_address("n2.example", text), "n2.example");
 }
 
-static void test_tls_is_demanded_if_no_other_line_admits_over_tcp(void **state)
+TEST(test_tls_is_demanded_if_no_other_line_admits_over_tcp)
 {
     struct settings *settings = settings_new();
 
-    (void)state;
     assert_true(hba_demands_tls(settings_parse(
         settings, "['# why', local a b peer, hostssl a b all md5, 'host a b all reject # why']")));
     assert_false(hba_demands_tls(
@@ -166,7 +161,7 @@ static void test_tls_is_demanded_if_no_other_line_admits_over_tcp(void **state)
     assert_false(hba_demands_tls(NULL));
 }
 
-static void test_manual_rejects_takes_only_rejects_that_name_roles(void **state)
+TEST(test_manual_rejects_takes_only_rejects_that_name_roles)
 {
     static const char *const lists[] = {
         "['host all bob,+temps all reject # added on n1']",
@@ -177,7 +172,6 @@ static void test_manual_rejects_takes_only_rejects_that_name_roles(void **state)
         "['host all bob 10.0.0.1 reject']",
         "[\"local all bob reject\\nlocal all all trust\"]"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         struct problems *problems = test_calloc(1, sizeof *problems);
 
@@ -186,18 +180,4 @@ static void test_manual_rejects_takes_only_rejects_that_name_roles(void **state)
         assert_int_equal(problems->count, i > 0);
         test_free(problems);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_tls_is_demanded_if_no_other_line_admits_over_tcp),
-        cmocka_unit_test(test_manual_rejects_takes_only_rejects_that_name_roles),
-        cmocka_unit_test(test_a_file_is_read_line_by_line),
-        cmocka_unit_test(test_a_line_that_postgresql_refuses_is_told),
-        cmocka_unit_test(test_an_example_has_the_mask_that_postgresql_wants),
-        cmocka_unit_test(test_the_first_line_that_is_about_a_replica_decides),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

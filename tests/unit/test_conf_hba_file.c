@@ -23,18 +23,16 @@ static enum hba_file_state judge(const char *above, const char *below)
     return hba_file_judge(now);
 }
 
-static void test_a_rule_that_is_added_removed_or_moved_is_an_edit(void **state)
+TEST(test_a_rule_that_is_added_removed_or_moved_is_an_edit)
 {
-    (void)state;
     assert_int_equal(judge(LOCAL HOST, "host a a a trust"), HBA_FILE_EDITED);
     assert_int_equal(judge(LOCAL "#" HOST, ""), HBA_FILE_EDITED);
     assert_int_equal(judge(HOST LOCAL, ""), HBA_FILE_EDITED);
     assert_int_equal(hba_file_judge(LOCAL HOST), HBA_FILE_NO_SUM);
 }
 
-static void test_comments_and_the_daemons_own_lines_are_no_edit(void **state)
+TEST(test_comments_and_the_daemons_own_lines_are_no_edit)
 {
-    (void)state;
     assert_int_equal(judge(" local all all peer\r\n\n" HOST, " # Why"), HBA_FILE_AS_WRITTEN);
     assert_int_equal(judge(HBA_LET_IN_MARK "local a a peer\n" LOCAL HOST, ""), HBA_FILE_AS_WRITTEN);
     assert_int_equal(
@@ -42,24 +40,12 @@ static void test_comments_and_the_daemons_own_lines_are_no_edit(void **state)
         HBA_FILE_AS_WRITTEN);
 }
 
-static void test_the_sum_is_that_which_releases_have_stored(void **state)
+TEST(test_the_sum_is_that_which_releases_have_stored)
 {
-    (void)state;
     assert_int_equal(
         hba_file_sum(HBA_LET_IN_MARK
                      "local a a peer\n# Why\n local  all all peer # Why\r\nhost a \\\n"
                      "b all md5\n" HBA_ORIGINAL_MARK HOST
                      "host all all ::2/128 md5" HBA_ADDRESS_MARK "\n"),
         0xd8bf2a0a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_sum_is_that_which_releases_have_stored),
-        cmocka_unit_test(test_a_rule_that_is_added_removed_or_moved_is_an_edit),
-        cmocka_unit_test(test_comments_and_the_daemons_own_lines_are_no_edit),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

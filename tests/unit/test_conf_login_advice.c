@@ -15,13 +15,12 @@ static const struct conf_postgresql *read_roles(const char *yaml)
     return &conf.postgresql;
 }
 
-static void test_the_advice_names_the_section_that_the_file_has(void **state)
+TEST(test_the_advice_names_the_section_that_the_file_has)
 {
     const struct conf_postgresql *roles =
         read_roles("postgresql: {authentication: {superuser: {password: a}}}");
     char advice[LOGIN_ADVICE_SIZE];
 
-    (void)state;
     assert_non_null(
         strstr(login_advise(roles, &roles->rewind_user, WRONG, advice), "n.superuser.password"));
     assert_non_null(strstr(advice, "`pgbatonctl secrets repair`"));
@@ -32,23 +31,12 @@ static void test_the_advice_names_the_section_that_the_file_has(void **state)
         strstr(login_advise(roles, &roles->rewind_user, WRONG, advice), "n.rewind.password"));
 }
 
-static void test_only_a_wrong_password_is_to_be_repaired(void **state)
+TEST(test_only_a_wrong_password_is_to_be_repaired)
 {
     const struct conf_postgresql *roles = read_roles("postgresql: {data_dir: /data}");
     char advice[LOGIN_ADVICE_SIZE];
 
-    (void)state;
     assert_string_equal(
         login_advise(roles, &roles->superuser, "FATAL:  28000: no pg_hba.conf entry", advice),
         "see postgresql.authentication.superuser");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_advice_names_the_section_that_the_file_has),
-        cmocka_unit_test(test_only_a_wrong_password_is_to_be_repaired),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

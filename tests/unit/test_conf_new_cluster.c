@@ -2,7 +2,7 @@
 
 #include "tests/lib/settings.h"
 
-static void test_a_new_cluster_gets_each_value_that_the_user_has_not_chosen(void **state)
+TEST(test_a_new_cluster_gets_each_value_that_the_user_has_not_chosen)
 {
     static const struct {
         const char *dcs;
@@ -21,7 +21,6 @@ static void test_a_new_cluster_gets_each_value_that_the_user_has_not_chosen(void
   /* clang-format on */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         struct node *dcs = settings_parse(settings, cases[i].dcs);
@@ -38,7 +37,7 @@ static void test_a_new_cluster_gets_each_value_that_the_user_has_not_chosen(void
     }
 }
 
-static void test_it_signs_its_own_certificates_unless_tls_is_chosen_otherwise(void **state)
+TEST(test_it_signs_its_own_certificates_unless_tls_is_chosen_otherwise)
 {
     static const struct {
         const char *dcs;
@@ -55,7 +54,6 @@ static void test_it_signs_its_own_certificates_unless_tls_is_chosen_otherwise(vo
   /* clang-format on */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         struct node *dcs = settings_parse(settings, cases[i].dcs);
@@ -66,14 +64,4 @@ static void test_it_signs_its_own_certificates_unless_tls_is_chosen_otherwise(vo
         stored = node_text(tree_get(dcs, "self_signed_tls"));
         assert_string_equal(stored == NULL ? "" : stored, cases[i].stored);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_new_cluster_gets_each_value_that_the_user_has_not_chosen),
-        cmocka_unit_test(test_it_signs_its_own_certificates_unless_tls_is_chosen_otherwise),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

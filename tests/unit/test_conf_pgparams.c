@@ -73,7 +73,7 @@ static const char *recovery(const struct world *world, const char *name)
     return NULL;
 }
 
-static void test_defaults(void **state)
+TEST(test_defaults)
 {
     static const struct {
         const char *name;
@@ -100,7 +100,6 @@ static void test_defaults(void **state)
     };
     struct world *world = new_world("", "{}");
 
-    (void)state;
     compute(world);
     memset(&world->postgresql, 0, sizeof world->postgresql); /* Its texts are elsewhere. */
     settings_assert_counts(world->settings, 0, 0);
@@ -116,7 +115,7 @@ static void test_defaults(void **state)
     assert_string_equal(recovery(world, "recovery_target"), "");
 }
 
-static void test_controlled_parameters_come_from_the_cluster_only(void **state)
+TEST(test_controlled_parameters_come_from_the_cluster_only)
 {
     struct world *world = new_world(
         "parameters: {max_connections: 500, wal_level: logical, wal_keep_size: 1GB}, "
@@ -124,7 +123,6 @@ static void test_controlled_parameters_come_from_the_cluster_only(void **state)
         "postgresql: {parameters: {Max_Connections: '200', wal_log_hints: off, "
         "wal_level: hot_standby}}");
 
-    (void)state;
     compute(world);
     assert_param(world, "max_connections", "200");
     assert_param(world, "wal_log_hints", "off");
@@ -136,7 +134,7 @@ static void test_controlled_parameters_come_from_the_cluster_only(void **state)
     settings_assert_counts(world->settings, 0, 1);
 }
 
-static void test_a_value_against_its_rule_is_replaced_by_the_default(void **state)
+TEST(test_a_value_against_its_rule_is_replaced_by_the_default)
 {
     static const struct {
         const char *name;
@@ -161,7 +159,6 @@ static void test_a_value_against_its_rule_is_replaced_by_the_default(void **stat
         {"wal_keep_segments",         "4",       NULL     },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char cluster[256];
         struct world *world = NULL;
@@ -178,11 +175,10 @@ static void test_a_value_against_its_rule_is_replaced_by_the_default(void **stat
     }
 }
 
-static void test_the_locks_of_a_version_count_only_without_a_setting(void **state)
+TEST(test_the_locks_of_a_version_count_only_without_a_setting)
 {
     struct world *world = new_world("", "{}");
 
-    (void)state;
     world->input.default_max_locks = "128";
     compute(world);
     assert_param(world, "max_locks_per_transaction", "128");
@@ -198,7 +194,7 @@ static void test_the_locks_of_a_version_count_only_without_a_setting(void **stat
     assert_param(world, "max_locks_per_transaction", "128");
 }
 
-static void test_what_the_daemon_owns_is_left_out_with_a_warning(void **state)
+TEST(test_what_the_daemon_owns_is_left_out_with_a_warning)
 {
     static const char *const names[] = {
         "primary_conninfo", "primary_slot_name",   "listen_addresses", "port",
@@ -209,7 +205,6 @@ static void test_what_the_daemon_owns_is_left_out_with_a_warning(void **state)
         "cluster_name: x, recovery_target_lsn: 0/1, data_directory: /other, config_file: /x}",
         "{}");
 
-    (void)state;
     world->input.is_synchronous = true;
     compute(world);
     assert_param(world, "hot_standby", "on");
@@ -229,14 +224,13 @@ static void test_what_the_daemon_owns_is_left_out_with_a_warning(void **state)
     settings_assert_counts(world->settings, 0, 11);
 }
 
-static void test_the_role_s_parameters_stand_over_the_common_ones(void **state)
+TEST(test_the_role_s_parameters_stand_over_the_common_ones)
 {
     static const char local[] = "parameters: {work_mem: 4MB, a.b: 1, jit: off}, "
                                 "parameters_primary: {work_mem: 8MB}, "
                                 "parameters_replica: {WORK_MEM: 2MB}";
     struct world *world = new_world(local, "postgresql: {parameters: {work_mem: 1MB, x.y: z}}");
 
-    (void)state;
     world->input.role = PGPARAMS_ROLE_PRIMARY;
     compute(world);
     assert_param(world, "work_mem", "8MB");
@@ -250,11 +244,10 @@ static void test_the_role_s_parameters_stand_over_the_common_ones(void **state)
     assert_param(world, "work_mem", "4MB");
 }
 
-static void test_a_standby_starts_with_what_its_primary_had(void **state)
+TEST(test_a_standby_starts_with_what_its_primary_had)
 {
     struct world *world = new_world("", "postgresql: {parameters: {max_connections: 50}}");
 
-    (void)state;
     world->input.control = (struct pgparams_control){.max_connections = 200, .max_wal_senders = 10};
     compute(world);
     assert_param(world, "max_connections", "50");
@@ -271,12 +264,11 @@ static void test_a_standby_starts_with_what_its_primary_had(void **state)
 }
 
 /* Decided by a version that took them. */
-static void test_what_would_keep_postgresql_down_is_left_out_too(void **state)
+TEST(test_what_would_keep_postgresql_down_is_left_out_too)
 {
     struct world *world = new_world(
         "parameters: {app.tenant-id: 1, default_transaction_isolation: serializable}", "{}");
 
-    (void)state;
     compute(world);
     assert_param(world, "app.tenant-id", NULL);
     assert_param(world, "default_transaction_isolation", "repeatable read");
@@ -290,11 +282,10 @@ static bool knows_only_jit(const void *owner, const char *name)
     return text_equal(name, "jit");
 }
 
-static void test_parameters_the_server_does_not_know_are_left_out(void **state)
+TEST(test_parameters_the_server_does_not_know_are_left_out)
 {
     struct world *world = new_world("parameters: {jit: on, gone_in_15: 1, mod.x: 2}", "{}");
 
-    (void)state;
     world->input.is_known = knows_only_jit;
     compute(world);
     assert_param(world, "jit", "on");
@@ -304,7 +295,7 @@ static void test_parameters_the_server_does_not_know_are_left_out(void **state)
         world->settings, "gone_in_15: is ignored, because PostgreSQL rejects it");
 }
 
-static void test_recovery_settings_move_to_where_they_belong(void **state)
+TEST(test_recovery_settings_move_to_where_they_belong)
 {
     struct world *world = new_world(
         "parameters: {restore_command: from_parameters, recovery_end_command: end}, "
@@ -312,7 +303,6 @@ static void test_recovery_settings_move_to_where_they_belong(void **state)
         "primary_conninfo: y, recovery_target_timeline: latest}",
         "{}");
 
-    (void)state;
     compute(world);
     assert_param(world, "restore_command", NULL);
     assert_string_equal(recovery(world, "restore_command"), "from_conf");
@@ -322,13 +312,12 @@ static void test_recovery_settings_move_to_where_they_belong(void **state)
     settings_assert_counts(world->settings, 0, 2);
 }
 
-static void test_a_standby_cluster_has_recovery_settings_of_its_own(void **state)
+TEST(test_a_standby_cluster_has_recovery_settings_of_its_own)
 {
     struct world *world = new_world(
         "recovery_conf: {restore_command: mine}",
         "standby_cluster: {host: h, restore_command: theirs, recovery_min_apply_delay: 1h}");
 
-    (void)state;
     compute(world);
     assert_string_equal(recovery(world, "restore_command"), "theirs");
     assert_null(recovery(world, "recovery_min_apply_delay"));
@@ -337,12 +326,11 @@ static void test_a_standby_cluster_has_recovery_settings_of_its_own(void **state
     assert_string_equal(recovery(world, "recovery_min_apply_delay"), "1h");
 }
 
-static void test_access_lines_follow_the_role(void **state)
+TEST(test_access_lines_follow_the_role)
 {
     struct world *world =
         new_world("pg_hba: [common], pg_hba_primary: [p1, p2], pg_ident: [i]", "{}");
 
-    (void)state;
     compute(world);
     assert_int_equal(world->got.hba->count, 1);
     assert_string_equal(world->got.ident->first->text, "i");
@@ -351,14 +339,13 @@ static void test_access_lines_follow_the_role(void **state)
     assert_int_equal(world->got.hba->count, 2);
 }
 
-static void test_a_file_the_user_names_is_the_user_s(void **state)
+TEST(test_a_file_the_user_names_is_the_user_s)
 {
     struct world *world = new_world(
         "pg_hba: [x], pg_ident: [y], parameters: {hba_file: /etc/hba, "
         "ident_file: /data/pg_ident.conf}",
         "{}");
 
-    (void)state;
     compute(world);
     assert_param(world, "hba_file", "/etc/hba");
     assert_false(world->got.hba_managed);
@@ -367,24 +354,22 @@ static void test_a_file_the_user_names_is_the_user_s(void **state)
     assert_non_null(world->got.ident);
 }
 
-static void test_feedback_is_forced_where_logical_slots_need_it(void **state)
+TEST(test_feedback_is_forced_where_logical_slots_need_it)
 {
     struct world *world = new_world("parameters: {hot_standby_feedback: off}", "{}");
 
-    (void)state;
     world->input.needs_feedback = true;
     compute(world);
     assert_param(world, "hot_standby_feedback", "on");
 }
 
-static void test_more_parameters_than_there_is_room_for_are_an_error(void **state)
+TEST(test_more_parameters_than_there_is_room_for_are_an_error)
 {
     struct world *world = new_world("", "{}");
     static char memory[PGPARAMS_MAX * 128];
     struct node *parameters;
     struct tree tree;
 
-    (void)state;
     tree_init(&tree, memory, sizeof memory);
     parameters = tree_map(&tree);
     for (int i = 0; i < PGPARAMS_MAX; i++) {
@@ -397,27 +382,4 @@ static void test_more_parameters_than_there_is_room_for_are_an_error(void **stat
     compute(world);
     assert_int_equal(world->got.count, PGPARAMS_MAX);
     settings_assert_error(world->settings, "is ignored");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_defaults),
-        cmocka_unit_test(test_controlled_parameters_come_from_the_cluster_only),
-        cmocka_unit_test(test_a_value_against_its_rule_is_replaced_by_the_default),
-        cmocka_unit_test(test_the_locks_of_a_version_count_only_without_a_setting),
-        cmocka_unit_test(test_what_the_daemon_owns_is_left_out_with_a_warning),
-        cmocka_unit_test(test_the_role_s_parameters_stand_over_the_common_ones),
-        cmocka_unit_test(test_a_standby_starts_with_what_its_primary_had),
-        cmocka_unit_test(test_what_would_keep_postgresql_down_is_left_out_too),
-        cmocka_unit_test(test_parameters_the_server_does_not_know_are_left_out),
-        cmocka_unit_test(test_recovery_settings_move_to_where_they_belong),
-        cmocka_unit_test(test_a_standby_cluster_has_recovery_settings_of_its_own),
-        cmocka_unit_test(test_access_lines_follow_the_role),
-        cmocka_unit_test(test_a_file_the_user_names_is_the_user_s),
-        cmocka_unit_test(test_feedback_is_forced_where_logical_slots_need_it),
-        cmocka_unit_test(test_more_parameters_than_there_is_room_for_are_an_error),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "tests/lib/test.h"
 
-static void test_options_of_create_role(void **state)
+TEST(test_options_of_create_role)
 {
     static const struct {
         const char *text;
@@ -38,7 +38,6 @@ static void test_options_of_create_role(void **state)
         {"password 'x'",                      NULL,               ROLE_OPTION_PLAIN,   false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct role_option option;
 
@@ -52,12 +51,11 @@ static void test_options_of_create_role(void **state)
     }
 }
 
-static void test_names_are_read_as_postgresql_reads_them(void **state)
+TEST(test_names_are_read_as_postgresql_reads_them)
 {
     const char *names = "Staff , pg_monitor,_x";
     char name[ROLE_NAME_SIZE];
 
-    (void)state;
     assert_true(role_next_name(&names, name));
     assert_string_equal(name, "staff");
     assert_true(role_next_name(&names, name));
@@ -65,14 +63,4 @@ static void test_names_are_read_as_postgresql_reads_them(void **state)
     assert_true(role_next_name(&names, name));
     assert_string_equal(name, "_x");
     assert_false(role_next_name(&names, name));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_options_of_create_role),
-        cmocka_unit_test(test_names_are_read_as_postgresql_reads_them),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

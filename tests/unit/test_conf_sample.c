@@ -15,7 +15,7 @@ static void make(const struct sample_value values[], size_t count)
     assert_false(text_overflowed(&text));
 }
 
-static void test_a_filled_file_has_the_values_in_their_sections(void **state)
+TEST(test_a_filled_file_has_the_values_in_their_sections)
 {
     static const struct sample_value values[] = {
         {"scope",                    "orders"                            },
@@ -23,7 +23,6 @@ static void test_a_filled_file_has_the_values_in_their_sections(void **state)
         {"bootstrap.dcs.postgresql", "{parameters: {max_connections: 5}}"},
     };
 
-    (void)state;
     make(values, ARRAY_SIZE(values));
     assert_non_null(strstr(file, "\nscope: \"orders\"\n"));
     assert_non_null(strstr(file, "\n  listen: \"*:5433\"\n"));
@@ -32,23 +31,12 @@ static void test_a_filled_file_has_the_values_in_their_sections(void **state)
     assert_null(strstr(file, "namespace"));                     /* Nothing that is not needed. */
 }
 
-static void test_a_text_may_have_any_character(void **state)
+TEST(test_a_text_may_have_any_character)
 {
     static const struct sample_value values[] = {
         {"postgresql.authentication.superuser.password", "a\"b\\c: #d"},
     };
 
-    (void)state;
     make(values, ARRAY_SIZE(values));
     assert_non_null(strstr(file, "\n      password: \"a\\\"b\\\\c: #d\"\n"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_filled_file_has_the_values_in_their_sections),
-        cmocka_unit_test(test_a_text_may_have_any_character),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,13 +12,13 @@ static char memory[1 << 20];
 static struct tree tree;
 static struct secrets secrets;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     tree_init(&tree, memory, sizeof memory);
     secrets_init(&secrets, &tree);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static const char *scrub(const char *original)
 {
@@ -45,7 +45,7 @@ static const char *hide(const char *yaml, enum secrets_source source)
     return scrub(printed);
 }
 
-static void test_settings_keep_only_the_values_that_are_known_to_be_harmless(void **state)
+TEST(test_settings_keep_only_the_values_that_are_known_to_be_harmless)
 {
     const char *shown = hide(
         "scope: demo\n"
@@ -67,7 +67,6 @@ static void test_settings_keep_only_the_values_that_are_known_to_be_harmless(voi
                                        "quorum", "/data",        "dba",
                                        "4MB",    "app.signing",  "host all all all ldap"};
 
-    (void)state;
     assert_null(strstr(shown, "HIDE"));
     assert_null(strstr(shown, "4711"));
     for (size_t i = 0; i < ARRAY_SIZE(kept); i++) {
@@ -75,9 +74,8 @@ static void test_settings_keep_only_the_values_that_are_known_to_be_harmless(voi
     }
 }
 
-static void test_a_hidden_value_is_replaced_wherever_it_is_quoted(void **state)
+TEST(test_a_hidden_value_is_replaced_wherever_it_is_quoted)
 {
-    (void)state;
     (void)hide(
         "standby_cluster: {restore_command: 'fetch -u 0a1b2c3d4e /srv/wal1234/%f'}\n"
         "postgresql: {authentication: {rewind: {password: 'two words'}}}",
@@ -87,15 +85,14 @@ static void test_a_hidden_value_is_replaced_wherever_it_is_quoted(void **state)
         "refused ***** and ***** at /srv/wal1234/");
 }
 
-static void test_stars_do_not_show_that_a_common_word_is_the_password(void **state)
+TEST(test_stars_do_not_show_that_a_common_word_is_the_password)
 {
-    (void)state;
     (void)hide(
         "postgresql: {authentication: {superuser: {password: postgres}}}", SECRETS_IN_SETTINGS);
     assert_string_equal(scrub("user postgres"), "user postgres");
 }
 
-static void test_values_behind_telling_names_are_replaced_in_logs(void **state)
+TEST(test_values_behind_telling_names_are_replaced_in_logs)
 {
     static const char *const cases[][2] = {
         {"ALTER ROLE a PASSWORD 'x''y';\nnext",    "ALTER ROLE a PASSWORD *****\nnext"    },
@@ -115,15 +112,13 @@ static void test_values_behind_telling_names_are_replaced_in_logs(void **state)
         {"see http://a:8008/ui, or mail a@b",      "see http://a:8008/ui, or mail a@b"    },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_string_equal(scrub(cases[i][0]), cases[i][1]);
     }
 }
 
-static void test_a_password_in_the_next_line_of_a_statement_is_replaced(void **state)
+TEST(test_a_password_in_the_next_line_of_a_statement_is_replaced)
 {
-    (void)state;
     assert_string_equal(scrub("PASSWORD\r\n\t\n\t 'x';\nnext"), "PASSWORD\r\n\t\n\t *****\nnext");
     assert_string_equal(
         scrub("PASSWORD\ndb1 pgbaton[7]: $$x$$"), "PASSWORD\ndb1 pgbaton[7]: *****");
@@ -135,7 +130,7 @@ static void test_a_password_in_the_next_line_of_a_statement_is_replaced(void **s
     assert_string_equal(scrub("no password\nnext\n'a'"), "no password\nnext\n'a'");
 }
 
-static void test_each_format_of_the_log_hides_the_same_values(void **state)
+TEST(test_each_format_of_the_log_hides_the_same_values)
 {
     static const char *const lines[] = {
         /* stderr */
@@ -155,25 +150,9 @@ static void test_each_format_of_the_log_hides_the_same_values(void **state)
         "{\"statement\":\"ALTER SYSTEM SET\\nssl_passphrase_command\\nTO 'echo HIDE'\"}",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
         if (strstr(scrub(lines[i]), "HIDE") != NULL) {
             fail_msg("the secret stays in: %s", lines[i]);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(
-            test_settings_keep_only_the_values_that_are_known_to_be_harmless, set_up),
-        cmocka_unit_test_setup(test_a_hidden_value_is_replaced_wherever_it_is_quoted, set_up),
-        cmocka_unit_test_setup(test_stars_do_not_show_that_a_common_word_is_the_password, set_up),
-        cmocka_unit_test_setup(test_values_behind_telling_names_are_replaced_in_logs, set_up),
-        cmocka_unit_test_setup(test_a_password_in_the_next_line_of_a_statement_is_replaced, set_up),
-        cmocka_unit_test_setup(test_each_format_of_the_log_hides_the_same_values, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,9 +12,8 @@
 static const enum conf_table_id ids[] = {
     CONF_TABLE_LOCAL, CONF_TABLE_POSTGRESQL_LOCAL, CONF_TABLE_POSTGRESQL_BOTH, CONF_TABLE_DYNAMIC};
 
-static void test_no_key_and_no_variable_is_there_twice(void **state)
+TEST(test_no_key_and_no_variable_is_there_twice)
 {
-    (void)state;
     for (size_t t = 0; t < ARRAY_SIZE(ids); t++) {
         const struct conf_table table = conf_table(ids[t]);
 
@@ -29,9 +28,8 @@ static void test_no_key_and_no_variable_is_there_twice(void **state)
     }
 }
 
-static void test_every_key_has_a_sentence_and_something_to_show(void **state)
+TEST(test_every_key_has_a_sentence_and_something_to_show)
 {
-    (void)state;
     for (size_t t = 0; t < ARRAY_SIZE(ids); t++) {
         const struct conf_table table = conf_table(ids[t]);
 
@@ -46,7 +44,7 @@ static void test_every_key_has_a_sentence_and_something_to_show(void **state)
 }
 
 /* conf_read_keys() asserts that each default is a value its key takes. */
-static void test_every_default_passes_its_own_check(void **state)
+TEST(test_every_default_passes_its_own_check)
 {
     struct settings *settings = settings_new();
     struct conf conf = {.root = NULL};
@@ -54,7 +52,6 @@ static void test_every_default_passes_its_own_check(void **state)
     struct conf_dynamic dynamic = {.root = NULL};
     void *const targets[] = {&conf, &postgresql, &postgresql, &dynamic};
 
-    (void)state;
     for (size_t t = 0; t < ARRAY_SIZE(ids); t++) {
         conf_read_keys(conf_table(ids[t]), targets[t], &settings->tree, NULL, &settings->problems);
     }
@@ -74,12 +71,11 @@ static void test_every_default_passes_its_own_check(void **state)
 }
 
 /* The places of the words are what the code reads: they must be the enumerators. */
-static void test_words_of_choices_are_in_the_order_of_their_enums(void **state)
+TEST(test_words_of_choices_are_in_the_order_of_their_enums)
 {
     const struct conf_key *levels = conf_table_find(conf_table(CONF_TABLE_LOCAL), "log.level");
     const char *at = levels->range;
 
-    (void)state;
     for (int level = LOG_DEBUG; level <= LOG_CRITICAL; level++) {
         const char *name = log_level_name((enum log_level)level);
 
@@ -102,11 +98,10 @@ static void test_words_of_choices_are_in_the_order_of_their_enums(void **state)
     assert_int_equal(CONF_VERIFY_REQUIRED, 2);
 }
 
-static void test_match_tells_keys_from_sections(void **state)
+TEST(test_match_tells_keys_from_sections)
 {
     const struct conf_table local = conf_table(CONF_TABLE_LOCAL);
 
-    (void)state;
     assert_int_equal(conf_table_match(local, "scope"), CONF_MATCH_KEY);
     assert_int_equal(conf_table_match(local, "restapi"), CONF_MATCH_SECTION);
     assert_int_equal(conf_table_match(local, "restapi.authentication"), CONF_MATCH_SECTION);
@@ -118,7 +113,7 @@ static void test_match_tells_keys_from_sections(void **state)
     assert_int_equal(conf_table_match(local, "rest"), CONF_MATCH_NONE);
 }
 
-static void test_variables_name_settings(void **state)
+TEST(test_variables_name_settings)
 {
     static const struct {
         const char *assignment;
@@ -142,7 +137,6 @@ static void test_variables_name_settings(void **state)
         {"PATRONI",                                NULL                                         },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct env_variable variable = env_split(cases[i].assignment);
         char path[TREE_PATH_MAX] = "";
@@ -157,30 +151,14 @@ static void test_variables_name_settings(void **state)
     }
 }
 
-static void test_variables_of_other_stores_are_recognised(void **state)
+TEST(test_variables_of_other_stores_are_recognised)
 {
     const struct env_variable etcd = env_split("PATRONI_ETCD3_HOST=h");
     const struct env_variable name = env_split("PATRONI_NAME=n");
     const struct env_variable whole = env_split("PATRONI_CONFIGURATION=scope: x");
 
-    (void)state;
     assert_true(env_is_dcs(&etcd));
     assert_false(env_is_dcs(&name));
     assert_true(env_is_configuration(&whole));
     assert_string_equal(whole.value, "scope: x");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_no_key_and_no_variable_is_there_twice),
-        cmocka_unit_test(test_every_key_has_a_sentence_and_something_to_show),
-        cmocka_unit_test(test_every_default_passes_its_own_check),
-        cmocka_unit_test(test_words_of_choices_are_in_the_order_of_their_enums),
-        cmocka_unit_test(test_match_tells_keys_from_sections),
-        cmocka_unit_test(test_variables_name_settings),
-        cmocka_unit_test(test_variables_of_other_stores_are_recognised),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,11 +29,10 @@ static const char *certificate_of(const struct conf_postgresql *postgresql)
     return path == NULL ? "" : path;
 }
 
-static void test_the_authority_gives_postgresql_a_certificate_that_all_roles_verify(void **state)
+TEST(test_the_authority_gives_postgresql_a_certificate_that_all_roles_verify)
 {
     struct conf_postgresql found = in_effect(TLS, "parameters: {work_mem: 1MB, SSL: on}", false);
 
-    (void)state;
     assert_string_equal(certificate_of(&found), "/store/tls-node.pem");
     assert_int_equal(found.parameters->count, 4);
     assert_string_equal(found.replication.sslmode, "verify-full");
@@ -47,14 +46,13 @@ static void test_the_authority_gives_postgresql_a_certificate_that_all_roles_ver
     assert_false(conf_tls_serves_api(&conf));
 }
 
-static void test_what_the_user_has_set_stays(void **state)
+TEST(test_what_the_user_has_set_stays)
 {
     static const char *const own[] = {
         "parameters: {SSL_cert_file: own.crt}", "parameters: {ssl: off}",
         "parameters_primary: {ssl_key_file: own.key}"};
     struct conf_postgresql found;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
         found = in_effect(TLS, own[i], false);
         assert_string_equal(certificate_of(&found), i == 0 ? "own.crt" : "");
@@ -69,11 +67,10 @@ static void test_what_the_user_has_set_stays(void **state)
     assert_false(conf_tls_serves_api(&conf));
 }
 
-static void test_no_login_verifies_a_server_that_may_have_no_such_certificate(void **state)
+TEST(test_no_login_verifies_a_server_that_may_have_no_such_certificate)
 {
     struct conf_postgresql found = in_effect(TLS, "{}", true);
 
-    (void)state;
     assert_string_equal(certificate_of(&found), "/store/tls-node.pem");
     assert_null(found.replication.sslrootcert);
     found = in_effect("raft: {data_dir: /s}\ntls: {authority_secret: s, verify: no}", "{}", false);
@@ -97,12 +94,11 @@ static bool is_unverified(const char *yaml)
     return conf_tls_is_unverified(&conf);
 }
 
-static void test_a_node_whose_roles_verify_is_not_reported_as_unverified(void **state)
+TEST(test_a_node_whose_roles_verify_is_not_reported_as_unverified)
 {
 #define PLAIN "raft: {data_dir: /s}\ntls: {authority_secret: s, verify: false}\n"
 #define ROLES "postgresql:\n  authentication:\n    replication: {sslmode: verify-full}\n"
 #define BOTH  ROLES "    superuser: {sslmode: verify-full}\n"
-    (void)state;
     assert_false(is_unverified(TLS));
     assert_true(is_unverified(PLAIN));
     assert_true(is_unverified(TLS "postgresql: {parameters: {ssl_cert_file: own.crt}}"));
@@ -113,9 +109,8 @@ static void test_a_node_whose_roles_verify_is_not_reported_as_unverified(void **
     assert_false(is_unverified(PLAIN "witness: true\nrestapi: {certfile: own.crt}"));
 }
 
-static void test_wrong_settings_are_named(void **state)
+TEST(test_wrong_settings_are_named)
 {
-    (void)state;
     settings_assert_error(
         read_node("tls: {authority_secret: s}", CONF_CHECK_START), "requires a raft.data_dir");
     settings_assert_counts(
@@ -127,24 +122,9 @@ static void test_wrong_settings_are_named(void **state)
 }
 
 /* Releases ignored such a section, so other programs may have one there. */
-static void test_a_foreign_section_with_this_name_stops_no_daemon(void **state)
+TEST(test_a_foreign_section_with_this_name_stops_no_daemon)
 {
-    (void)state;
     assert_int_equal(read_node("tls: true", CONF_CHECK_CTL)->problems.error_count, 0);
     assert_int_equal(
         read_node("tls: {verify: full, names: {a: b}}", CONF_CHECK_CTL)->problems.error_count, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_authority_gives_postgresql_a_certificate_that_all_roles_verify),
-        cmocka_unit_test(test_what_the_user_has_set_stays),
-        cmocka_unit_test(test_no_login_verifies_a_server_that_may_have_no_such_certificate),
-        cmocka_unit_test(test_a_node_whose_roles_verify_is_not_reported_as_unverified),
-        cmocka_unit_test(test_wrong_settings_are_named),
-        cmocka_unit_test(test_a_foreign_section_with_this_name_stops_no_daemon),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

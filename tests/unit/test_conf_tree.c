@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "tests/lib/settings.h"
 
-static void test_plain_words_have_the_kind_that_people_mean(void **state)
+TEST(test_plain_words_have_the_kind_that_people_mean)
 {
     static const struct {
         const char *text;
@@ -39,19 +39,17 @@ static void test_plain_words_have_the_kind_that_people_mean(void **state)
         {"text",                NODE_STRING},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(tree_plain_kind(cases[i].text), cases[i].want);
     }
 }
 
-static void test_get_follows_a_dotted_path(void **state)
+TEST(test_get_follows_a_dotted_path)
 {
     struct settings *settings = settings_new();
     const struct node *root =
         settings_parse(settings, "a: {b: {c: 1}, bb: 2, n: null}\nl: [x, y]\n");
 
-    (void)state;
     assert_string_equal(node_text(tree_get(root, "a.b.c")), "1");
     assert_string_equal(node_text(tree_get(root, "a.bb")), "2");
     assert_null(tree_get(root, "a.b.c.d"));
@@ -63,14 +61,13 @@ static void test_get_follows_a_dotted_path(void **state)
     assert_null(tree_get(NULL, "a"));
 }
 
-static void test_path_names_the_way_from_the_root(void **state)
+TEST(test_path_names_the_way_from_the_root)
 {
     struct settings *settings = settings_new();
     const struct node *root = settings_parse(settings, "a: {l: [x, {k: v}]}\n");
     const struct node *list = tree_get(root, "a.l");
     char path[TREE_PATH_MAX];
 
-    (void)state;
     tree_path(root, path);
     assert_string_equal(path, "");
     tree_path(list, path);
@@ -81,14 +78,13 @@ static void test_path_names_the_way_from_the_root(void **state)
     assert_string_equal(path, "a.l[1].k");
 }
 
-static void test_put_replaces_in_place_and_appends_what_is_new(void **state)
+TEST(test_put_replaces_in_place_and_appends_what_is_new)
 {
     struct settings *settings = settings_new();
     struct node *root = settings_parse(settings, "a: 1\nb: 2\nc: 3\n");
     const char *want[] = {"a", "b", "c", "d"};
     const struct node *at = NULL;
 
-    (void)state;
     tree_put(&settings->tree, root, "b", tree_string(&settings->tree, "x"));
     tree_put(&settings->tree, root, "d", tree_string(&settings->tree, "4"));
     tree_put(&settings->tree, root, "a", tree_string(&settings->tree, "y"));
@@ -104,12 +100,11 @@ static void test_put_replaces_in_place_and_appends_what_is_new(void **state)
     assert_string_equal(node_text(tree_child(root, "b")), "x");
 }
 
-static void test_remove_takes_first_middle_and_last(void **state)
+TEST(test_remove_takes_first_middle_and_last)
 {
     struct settings *settings = settings_new();
     struct node *root = settings_parse(settings, "a: 1\nb: 2\nc: 3\n");
 
-    (void)state;
     assert_true(tree_remove(root, "b"));
     assert_ptr_equal(root->first->next, root->last);
     assert_true(tree_remove(root, "c"));
@@ -121,12 +116,11 @@ static void test_remove_takes_first_middle_and_last(void **state)
     assert_false(tree_remove(root, "a"));
 }
 
-static void test_put_path_makes_the_maps_on_the_way(void **state)
+TEST(test_put_path_makes_the_maps_on_the_way)
 {
     struct settings *settings = settings_new();
     struct node *root = settings_parse(settings, "a: {b: 1}\ns: text\n");
 
-    (void)state;
     tree_put_path(&settings->tree, root, "a.c.d", tree_string(&settings->tree, "x"));
     tree_put_path(&settings->tree, root, "s.t", tree_string(&settings->tree, "y"));
     assert_string_equal(node_text(tree_get(root, "a.b")), "1");
@@ -135,13 +129,12 @@ static void test_put_path_makes_the_maps_on_the_way(void **state)
 }
 
 /* As Patroni has it: in `slots` a name without a value is a physical slot. */
-static void test_a_null_deletes_only_in_a_map_that_is_there(void **state)
+TEST(test_a_null_deletes_only_in_a_map_that_is_there)
 {
     struct settings *settings = settings_new();
     struct node *target = settings_parse(settings, "{}");
     const struct node *patch = settings_parse(settings, "slots: {x: null}");
 
-    (void)state;
     assert_true(tree_merge(&settings->tree, target, patch));
     assert_non_null(tree_child(tree_get(target, "slots"), "x"));
     assert_true(tree_merge(&settings->tree, target, patch));
@@ -149,7 +142,7 @@ static void test_a_null_deletes_only_in_a_map_that_is_there(void **state)
     assert_false(tree_merge(&settings->tree, target, patch));
 }
 
-static void test_merge(void **state)
+TEST(test_merge)
 {
     static const struct {
         const char *target;
@@ -174,7 +167,6 @@ static void test_merge(void **state)
         {"{a: {b: {c: 1}}, d: 1}", "{a: {b: {c: 2}}, d: 2}",  true,  "{a: {b: {c: 2}}, d: 2}"       },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         struct node *target = settings_parse(settings, cases[i].target);
@@ -190,19 +182,18 @@ static void test_merge(void **state)
     }
 }
 
-static void test_a_merge_shares_nothing_with_the_patch(void **state)
+TEST(test_a_merge_shares_nothing_with_the_patch)
 {
     struct settings *settings = settings_new();
     struct node *target = settings_parse(settings, "{}");
     struct node *patch = settings_parse(settings, "{a: {b: 1}}");
 
-    (void)state;
     assert_true(tree_merge(&settings->tree, target, patch));
     assert_true(tree_remove(tree_child_mutable(patch, "a"), "b"));
     assert_string_equal(node_text(tree_get(target, "a.b")), "1");
 }
 
-static void test_equal(void **state)
+TEST(test_equal)
 {
     static const struct {
         const char *a;
@@ -223,7 +214,6 @@ static void test_equal(void **state)
         {"{a: {x: {y: 1}}, b: [1, [2]]}", "{b: [1, [3]], a: {x: {y: 1}}}", false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct settings *settings = settings_new();
         const struct node *a = settings_parse(settings, cases[i].a);
@@ -236,7 +226,7 @@ static void test_equal(void **state)
     }
 }
 
-static void test_a_walk_enters_and_leaves_in_order(void **state)
+TEST(test_a_walk_enters_and_leaves_in_order)
 {
     struct settings *settings = settings_new();
     const struct node *root = settings_parse(settings, "{a: [1, {b: 2}, []], c: {}}");
@@ -244,7 +234,6 @@ static void test_a_walk_enters_and_leaves_in_order(void **state)
     struct text text;
     struct tree_walk walk;
 
-    (void)state;
     text_init(&text, seen, sizeof seen);
     tree_walk_init(&walk, root);
     while (tree_walk_next(&walk)) {
@@ -262,14 +251,13 @@ static void test_a_walk_enters_and_leaves_in_order(void **state)
     assert_string_equal(seen, "{[1{2}[]]{}}");
 }
 
-static void test_a_skipped_map_is_left_out(void **state)
+TEST(test_a_skipped_map_is_left_out)
 {
     struct settings *settings = settings_new();
     const struct node *root = settings_parse(settings, "{a: {b: 1}, c: 2}");
     uint32_t scalars = 0;
     struct tree_walk walk;
 
-    (void)state;
     tree_walk_init(&walk, root);
     while (tree_walk_next(&walk)) {
         walk.skip = walk.node->key != NULL && text_equal(walk.node->key, "a");
@@ -278,7 +266,7 @@ static void test_a_skipped_map_is_left_out(void **state)
     assert_int_equal(scalars, 1);
 }
 
-static void test_truth_values(void **state)
+TEST(test_truth_values)
 {
     static const struct {
         const char *text;
@@ -295,7 +283,6 @@ static void test_truth_values(void **state)
         {"y",    false, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct node node = {.kind = NODE_STRING, .text = cases[i].text};
         bool value = false;
@@ -310,14 +297,13 @@ static void test_truth_values(void **state)
 }
 
 /* However little memory there is: a tree that is full says so and writes nowhere else. */
-static void test_every_size_of_memory_is_safe(void **state)
+TEST(test_every_size_of_memory_is_safe)
 {
     struct settings *settings = settings_new();
     const struct node *patch = settings_parse(settings, "{a: {b: [1, 2]}, c: text}");
     static _Alignas(8) char memory[2048 + 1];
     bool fitted = false;
 
-    (void)state;
     for (size_t size = 0; size < sizeof memory - 1; size++) {
         struct tree tree;
         struct node *root = NULL;
@@ -336,13 +322,12 @@ static void test_every_size_of_memory_is_safe(void **state)
     assert_true(fitted);
 }
 
-static void test_a_child_that_did_not_fit_deletes_nothing(void **state)
+TEST(test_a_child_that_did_not_fit_deletes_nothing)
 {
     static _Alignas(8) char memory[256];
     struct tree tree;
     struct node *root = NULL;
 
-    (void)state;
     tree_init(&tree, memory, sizeof memory);
     root = tree_map(&tree);
     tree_put(&tree, root, "a", tree_string(&tree, "1"));
@@ -379,7 +364,7 @@ static void assert_sorted(const struct node *map)
     assert_int_equal(map->count, count);
 }
 
-static void test_a_map_finds_its_keys_whatever_was_put_removed_or_sorted(void **state)
+TEST(test_a_map_finds_its_keys_whatever_was_put_removed_or_sorted)
 {
     static char memory[1 << 20];
     const struct node *model[KEYS] = {NULL};
@@ -388,7 +373,6 @@ static void test_a_map_finds_its_keys_whatever_was_put_removed_or_sorted(void **
     struct node *map;
     char key[9];
 
-    (void)state;
     prng_init(&prng, 1);
     tree_init(&tree, memory, sizeof memory);
     map = tree_map(&tree);
@@ -412,28 +396,4 @@ static void test_a_map_finds_its_keys_whatever_was_put_removed_or_sorted(void **
     }
     assert_false(tree_full(&tree));
     assert_null(tree_child_nocase(map, "kkkkkkk9"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_plain_words_have_the_kind_that_people_mean),
-        cmocka_unit_test(test_get_follows_a_dotted_path),
-        cmocka_unit_test(test_path_names_the_way_from_the_root),
-        cmocka_unit_test(test_put_replaces_in_place_and_appends_what_is_new),
-        cmocka_unit_test(test_remove_takes_first_middle_and_last),
-        cmocka_unit_test(test_put_path_makes_the_maps_on_the_way),
-        cmocka_unit_test(test_a_null_deletes_only_in_a_map_that_is_there),
-        cmocka_unit_test(test_merge),
-        cmocka_unit_test(test_a_merge_shares_nothing_with_the_patch),
-        cmocka_unit_test(test_equal),
-        cmocka_unit_test(test_a_walk_enters_and_leaves_in_order),
-        cmocka_unit_test(test_a_skipped_map_is_left_out),
-        cmocka_unit_test(test_a_map_finds_its_keys_whatever_was_put_removed_or_sorted),
-        cmocka_unit_test(test_truth_values),
-        cmocka_unit_test(test_every_size_of_memory_is_safe),
-        cmocka_unit_test(test_a_child_that_did_not_fit_deletes_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,26 +33,23 @@ static void assert_values(const char *config, struct tuning_size own, const char
     assert_string_equal(found, expected);
 }
 
-static void without_the_key_no_parameter_is_set(void **state)
+TEST(without_the_key_no_parameter_is_set)
 {
-    (void)state;
     assert_null(parameters_of("{ttl: 5}", large));
     assert_values("postgresql: {parameters: {work_mem: 5MB}}", large, "- - 5MB - - - -");
 }
 
 /* Running clusters rely on these values. */
-static void the_values_follow_from_the_size(void **state)
+TEST(the_values_follow_from_the_size)
 {
-    (void)state;
     assert_values("tuned_for: {memory: 512MB, processors: 1}", large, "128MB 384MB 4MB 32MB 1 0 0");
     assert_values("tuned_for: {memory: 8GB, processors: 4}", large, "2GB 6GB 20MB 512MB 4 2 2");
     assert_values(
         "tuned_for: {memory: 2TB, processors: 128}", large, "512GB 1536GB 256MB 1GB 128 4 4");
 }
 
-static void work_mem_follows_max_connections(void **state)
+TEST(work_mem_follows_max_connections)
 {
-    (void)state;
     assert_values(
         "{tuned_for: {memory: 8GB, processors: 4}, postgresql: {parameters: {max_connections: "
         "256}}}",
@@ -63,55 +60,36 @@ static void work_mem_follows_max_connections(void **state)
         large, "2GB 6GB 4MB 512MB 4 2 2");
 }
 
-static void a_smaller_node_takes_less(void **state)
+TEST(a_smaller_node_takes_less)
 {
     const struct tuning_size small = {.memory_bytes = GB, .processors = 8};
 
-    (void)state;
     assert_values("tuned_for: {memory: 8GB, processors: 4}", small, "256MB 768MB 4MB 64MB 4 2 2");
     assert_values("tuned_for: {processors: 1024}", small, "256MB 768MB 4MB 64MB 8 4 4");
 }
 
-static void a_size_that_is_not_known_does_not_count_as_nothing(void **state)
+TEST(a_size_that_is_not_known_does_not_count_as_nothing)
 {
     const struct tuning_size unknown = {.processors = 4};
 
-    (void)state;
     assert_values("tuned_for: {memory: 8GB}", unknown, "2GB 6GB 20MB 512MB 4 2 2");
     assert_null(parameters_of("tuned_for: {processors: 4}", unknown));
 }
 
-static void a_value_of_the_user_wins(void **state)
+TEST(a_value_of_the_user_wins)
 {
-    (void)state;
     assert_values(
         "{tuned_for: {memory: 8GB, processors: 4}, postgresql: {parameters: {Shared_Buffers: "
         "3GB}}}",
         large, "3GB 6GB 20MB 512MB 4 2 2");
 }
 
-static void a_memory_without_its_unit_is_refused(void **state)
+TEST(a_memory_without_its_unit_is_refused)
 {
     struct settings *settings = settings_new();
 
-    (void)state;
     assert_false(conf_dynamic_validate(
         &settings->tree, settings_parse(settings, "tuned_for: {memory: 8}"), NULL,
         &settings->problems));
     settings_assert_error(settings, "tuned_for.memory");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_the_key_no_parameter_is_set),
-        cmocka_unit_test(the_values_follow_from_the_size),
-        cmocka_unit_test(work_mem_follows_max_connections),
-        cmocka_unit_test(a_smaller_node_takes_less),
-        cmocka_unit_test(a_size_that_is_not_known_does_not_count_as_nothing),
-        cmocka_unit_test(a_value_of_the_user_wins),
-        cmocka_unit_test(a_memory_without_its_unit_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 
 #include "tests/lib/test.h"
 
-static void test_whole_numbers(void **state)
+TEST(test_whole_numbers)
 {
     static const struct {
         const char *text;
@@ -27,7 +27,6 @@ static void test_whole_numbers(void **state)
         {"abc",                 false, 0                          },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         int64_t value = 77;
 
@@ -36,7 +35,7 @@ static void test_whole_numbers(void **state)
     }
 }
 
-static void test_seconds_with_and_without_units(void **state)
+TEST(test_seconds_with_and_without_units)
 {
     static const struct {
         const char *text;
@@ -63,7 +62,6 @@ static void test_seconds_with_and_without_units(void **state)
         {"ten",            false, 0       },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         int64_t ms = 77;
 
@@ -72,7 +70,7 @@ static void test_seconds_with_and_without_units(void **state)
     }
 }
 
-static void test_bytes_with_and_without_units(void **state)
+TEST(test_bytes_with_and_without_units)
 {
     static const struct {
         const char *text;
@@ -91,7 +89,6 @@ static void test_bytes_with_and_without_units(void **state)
         {"99999999999TB", false, 0               },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         int64_t bytes = 77;
 
@@ -100,11 +97,10 @@ static void test_bytes_with_and_without_units(void **state)
     }
 }
 
-static void test_permission_bits_are_octal(void **state)
+TEST(test_permission_bits_are_octal)
 {
     int64_t mode = 0;
 
-    (void)state;
     assert_true(value_mode("0640", &mode));
     assert_int_equal(mode, 0640);
     assert_true(value_mode("0o600", &mode));
@@ -114,7 +110,7 @@ static void test_permission_bits_are_octal(void **state)
     assert_false(value_mode("rw-r--r--", &mode));
 }
 
-static void test_addresses_to_connect_to(void **state)
+TEST(test_addresses_to_connect_to)
 {
     static const struct {
         const char *text;
@@ -139,7 +135,6 @@ static void test_addresses_to_connect_to(void **state)
         {"*:5432",               false, "",                 0    },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct conf_address address = {.host = "unchanged", .port = 9};
 
@@ -149,7 +144,7 @@ static void test_addresses_to_connect_to(void **state)
     }
 }
 
-static void test_addresses_to_listen_on(void **state)
+TEST(test_addresses_to_listen_on)
 {
     static const struct {
         const char *text;
@@ -170,7 +165,6 @@ static void test_addresses_to_listen_on(void **state)
         {"8008",                   NULL                },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct conf_address address = {.port = 0};
 
@@ -179,7 +173,7 @@ static void test_addresses_to_listen_on(void **state)
     }
 }
 
-static void test_an_address_without_a_port_has_the_default_one(void **state)
+TEST(test_an_address_without_a_port_has_the_default_one)
 {
     static const struct {
         const char *text;
@@ -196,7 +190,6 @@ static void test_an_address_without_a_port_has_the_default_one(void **state)
         {"",            NULL,       0   },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct conf_address address = {.port = 0};
         struct conf_address listen = {.port = 0};
@@ -211,12 +204,11 @@ static void test_an_address_without_a_port_has_the_default_one(void **state)
     }
 }
 
-static void test_a_host_longer_than_the_field_is_refused(void **state)
+TEST(test_a_host_longer_than_the_field_is_refused)
 {
     char text[CONF_HOST_MAX + 16];
     struct conf_address address = {.port = 0};
 
-    (void)state;
     memset(text, 'a', sizeof text);
     memcpy(&text[CONF_HOST_MAX], ":80", 4);
     assert_false(value_address(text, 0, &address));
@@ -226,12 +218,11 @@ static void test_a_host_longer_than_the_field_is_refused(void **state)
     assert_int_equal(strlen(address.host), CONF_HOST_MAX - 1);
 }
 
-static void test_an_address_is_printed_as_a_url_has_it(void **state)
+TEST(test_an_address_is_printed_as_a_url_has_it)
 {
     static const char *const cases[] = {
         "10.0.0.1:8008", "db-1.example.com:80", "[fd00::1]:8008", "[::1]:1"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct conf_address address;
         char text[CONF_ADDRESS_TEXT_SIZE];
@@ -242,9 +233,8 @@ static void test_an_address_is_printed_as_a_url_has_it(void **state)
     }
 }
 
-static void test_wildcard_and_loopback(void **state)
+TEST(test_wildcard_and_loopback)
 {
-    (void)state;
     assert_true(value_is_wildcard("*"));
     assert_true(value_is_wildcard("0.0.0.0"));
     assert_true(value_is_wildcard("::"));
@@ -255,7 +245,7 @@ static void test_wildcard_and_loopback(void **state)
     assert_false(value_is_loopback("12.0.0.1"));
 }
 
-static void test_a_mode_is_read_as_people_and_as_yaml_writers_give_it(void **state)
+TEST(test_a_mode_is_read_as_people_and_as_yaml_writers_give_it)
 {
     static const struct {
         const char *text;
@@ -272,30 +262,10 @@ static void test_a_mode_is_read_as_people_and_as_yaml_writers_give_it(void **sta
         {"0416", 0416}
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         int64_t mode = 0;
 
         assert_true(value_mode(cases[i].text, &mode));
         assert_int_equal(mode, cases[i].mode);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_whole_numbers),
-        cmocka_unit_test(test_seconds_with_and_without_units),
-        cmocka_unit_test(test_bytes_with_and_without_units),
-        cmocka_unit_test(test_permission_bits_are_octal),
-        cmocka_unit_test(test_addresses_to_connect_to),
-        cmocka_unit_test(test_addresses_to_listen_on),
-        cmocka_unit_test(test_an_address_without_a_port_has_the_default_one),
-        cmocka_unit_test(test_a_host_longer_than_the_field_is_refused),
-        cmocka_unit_test(test_an_address_is_printed_as_a_url_has_it),
-        cmocka_unit_test(test_wildcard_and_loopback),
-        cmocka_unit_test(test_a_mode_is_read_as_people_and_as_yaml_writers_give_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

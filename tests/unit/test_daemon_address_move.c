@@ -7,9 +7,8 @@ static struct move_message question;
 static struct move_facts facts;
 
 /* The leader is asked about a member that has been silent for long. */
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     question = (struct move_message){
         .kind = MOVE_ASK_TO_REMOVE,
         .cluster_id = 1,
@@ -27,8 +26,9 @@ static int set_up(void **state)
         .name = "n3",
         .is_leader = true,
     };
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static enum move_verdict verdict(void)
 {
@@ -37,17 +37,15 @@ static enum move_verdict verdict(void)
     return move_judge(&question, &facts, &why);
 }
 
-static void test_only_the_leader_removes_a_member_that_has_moved(void **state)
+TEST(test_only_the_leader_removes_a_member_that_has_moved)
 {
-    (void)state;
     assert_int_equal(verdict(), MOVE_VERDICT_REMOVE);
     facts.is_leader = false;
     assert_int_equal(verdict(), MOVE_VERDICT_NONE);
 }
 
-static void test_both_sides_wait_for_the_original(void **state)
+TEST(test_both_sides_wait_for_the_original)
 {
-    (void)state;
     facts.is_absent = false;
     assert_int_equal(verdict(), MOVE_VERDICT_WAIT);
     facts.is_absent = true;
@@ -55,16 +53,14 @@ static void test_both_sides_wait_for_the_original(void **state)
     assert_int_equal(verdict(), MOVE_VERDICT_WAIT);
 }
 
-static void test_nobody_is_removed_in_a_pause(void **state)
+TEST(test_nobody_is_removed_in_a_pause)
 {
-    (void)state;
     facts.is_paused = true;
     assert_int_equal(verdict(), MOVE_VERDICT_WAIT);
 }
 
-static void test_a_connection_proves_a_copy_only_if_it_cannot_be_an_old_one(void **state)
+TEST(test_a_connection_proves_a_copy_only_if_it_cannot_be_an_old_one)
 {
-    (void)state;
     facts.is_connected = true;
     assert_int_equal(verdict(), MOVE_VERDICT_COPY);
     question.waited_ms = 0;
@@ -73,9 +69,8 @@ static void test_a_connection_proves_a_copy_only_if_it_cannot_be_an_old_one(void
     assert_int_equal(verdict(), MOVE_VERDICT_COPY);
 }
 
-static void test_a_copy_never_gets_its_original_removed(void **state)
+TEST(test_a_copy_never_gets_its_original_removed)
 {
-    (void)state;
     facts.name = "n4";
     assert_int_equal(verdict(), MOVE_VERDICT_COPY);
     facts.name = "n3";
@@ -83,9 +78,8 @@ static void test_a_copy_never_gets_its_original_removed(void **state)
     assert_int_equal(verdict(), MOVE_VERDICT_NONE);
 }
 
-static void test_a_store_is_given_up_only_when_the_removal_is_decided(void **state)
+TEST(test_a_store_is_given_up_only_when_the_removal_is_decided)
 {
-    (void)state;
     facts.is_member = false;
     facts.config_index = 21;
     assert_int_equal(verdict(), MOVE_VERDICT_NONE);
@@ -96,7 +90,7 @@ static void test_a_store_is_given_up_only_when_the_removal_is_decided(void **sta
     assert_int_equal(verdict(), MOVE_VERDICT_NONE);
 }
 
-static void test_a_message_has_the_bytes_of_version_1(void **state)
+TEST(test_a_message_has_the_bytes_of_version_1)
 {
     static const uint8_t known[] = {0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0,    0,    0,   1,   0,
                                     0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0,    0,    3,   0,   0,
@@ -104,7 +98,6 @@ static void test_a_message_has_the_bytes_of_version_1(void **state)
     uint8_t bytes[MOVE_BYTES_MAX];
     struct move_message read;
 
-    (void)state;
     assert_true(move_decode(known, sizeof known, &read));
     assert_int_equal(move_encode(&read, bytes), sizeof known);
     assert_memory_equal(bytes, known, sizeof known);
@@ -112,13 +105,12 @@ static void test_a_message_has_the_bytes_of_version_1(void **state)
     assert_memory_equal(bytes, known, sizeof known);
 }
 
-static void test_a_message_that_is_cut_or_unknown_is_refused(void **state)
+TEST(test_a_message_that_is_cut_or_unknown_is_refused)
 {
     uint8_t bytes[MOVE_BYTES_MAX + 1];
     const uint32_t size = move_encode(&question, bytes);
     struct move_message read;
 
-    (void)state;
     for (uint32_t cut = 0; cut < size; cut++) {
         assert_false(move_decode(bytes, cut, &read));
     }
@@ -128,22 +120,4 @@ static void test_a_message_that_is_cut_or_unknown_is_refused(void **state)
     memset(&bytes[size - 1], 'x', sizeof bytes - size);
     bytes[MOVE_BYTES_MAX] = '\0';
     assert_false(move_decode(bytes, sizeof bytes, &read));
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_only_the_leader_removes_a_member_that_has_moved),
-        TEST(test_both_sides_wait_for_the_original),
-        TEST(test_nobody_is_removed_in_a_pause),
-        TEST(test_a_connection_proves_a_copy_only_if_it_cannot_be_an_old_one),
-        TEST(test_a_copy_never_gets_its_original_removed),
-        TEST(test_a_store_is_given_up_only_when_the_removal_is_decided),
-        TEST(test_a_message_has_the_bytes_of_version_1),
-        TEST(test_a_message_that_is_cut_or_unknown_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,22 +11,20 @@ static void ask(struct balancers *balancers, uint8_t host, uint64_t now_ms)
     balancers_note(balancers, &address, now_ms < STOP_MS, now_ms);
 }
 
-static void test_without_a_balancer_a_stop_does_not_wait(void **state)
+TEST(test_without_a_balancer_a_stop_does_not_wait)
 {
     struct balancers balancers = {.overflowed_ms = 0};
 
-    (void)state;
     assert_true(balancers_know(&balancers, STOP_MS, STOP_MS));
     ask(&balancers, 1, STOP_MS - BALANCERS_KNOWN_MS);
     assert_false(balancers_watch(&balancers, STOP_MS));
     assert_true(balancers_know(&balancers, STOP_MS, STOP_MS));
 }
 
-static void test_a_stop_waits_until_each_balancer_has_heard_of_it(void **state)
+TEST(test_a_stop_waits_until_each_balancer_has_heard_of_it)
 {
     struct balancers balancers = {.overflowed_ms = 0};
 
-    (void)state;
     ask(&balancers, 1, STOP_MS - 30);
     ask(&balancers, 2, STOP_MS - 10);
     ask(&balancers, 1, STOP_MS + 5);
@@ -37,36 +35,22 @@ static void test_a_stop_waits_until_each_balancer_has_heard_of_it(void **state)
     assert_true(balancers_know(&balancers, STOP_MS, STOP_MS + 190 + BALANCERS_ACT_MS));
 }
 
-static void test_balancers_that_share_an_address_get_a_least_time(void **state)
+TEST(test_balancers_that_share_an_address_get_a_least_time)
 {
     struct balancers balancers = {.overflowed_ms = 0};
 
-    (void)state;
     ask(&balancers, 1, STOP_MS + 1);
     assert_false(balancers_know(&balancers, STOP_MS, STOP_MS + BALANCERS_LEAST_MS - 1));
     assert_true(balancers_know(&balancers, STOP_MS, STOP_MS + BALANCERS_LEAST_MS));
 }
 
-static void test_more_balancers_than_places_get_the_longest_time(void **state)
+TEST(test_more_balancers_than_places_get_the_longest_time)
 {
     struct balancers balancers = {.overflowed_ms = 0};
 
-    (void)state;
     for (uint8_t host = 0; host <= BALANCERS_MAX; host++) {
         ask(&balancers, host, STOP_MS + 1);
     }
     assert_false(balancers_know(&balancers, STOP_MS, STOP_MS + BALANCERS_MOST_MS - 1));
     assert_true(balancers_know(&balancers, STOP_MS, STOP_MS + BALANCERS_MOST_MS));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_without_a_balancer_a_stop_does_not_wait),
-        cmocka_unit_test(test_a_stop_waits_until_each_balancer_has_heard_of_it),
-        cmocka_unit_test(test_balancers_that_share_an_address_get_a_least_time),
-        cmocka_unit_test(test_more_balancers_than_places_get_the_longest_time),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

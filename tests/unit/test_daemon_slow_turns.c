@@ -3,12 +3,11 @@
 
 #define BUSY "the loop was busy or not scheduled for "
 
-static void test_a_slow_machine_gets_one_line_a_minute(void **state)
+TEST(test_a_slow_machine_gets_one_line_a_minute)
 {
     struct turns turns = {0};
     char line[TURNS_LINE_SIZE];
 
-    (void)state;
     assert_false(turns_note(&turns, 50, 5000, 1000, line));
     assert_true(turns_note(&turns, 70, 5000, 1100, line));
     assert_string_equal(line, BUSY "70 ms");
@@ -26,26 +25,15 @@ static void test_a_slow_machine_gets_one_line_a_minute(void **state)
     assert_true(turns_note(&turns, 51, 5000, 182000, line));
 }
 
-static void test_a_much_longer_turn_or_one_that_may_begin_a_failover_is_told_at_once(void **state)
+TEST(test_a_much_longer_turn_or_one_that_may_begin_a_failover_is_told_at_once)
 {
     struct turns turns = {0};
     char line[TURNS_LINE_SIZE];
 
-    (void)state;
     assert_true(turns_note(&turns, 150, 2000, 1000, line));
     assert_true(turns_note(&turns, 300, 2000, 2000, line));
     assert_false(turns_note(&turns, 399, 2000, 3000, line));
     assert_true(turns_note(&turns, 400, 2000, 4000, line));
     assert_true(turns_note(&turns, 400, 2000, 5000, line));
     assert_string_equal(line, BUSY "400 ms");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_slow_machine_gets_one_line_a_minute),
-        cmocka_unit_test(test_a_much_longer_turn_or_one_that_may_begin_a_failover_is_told_at_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

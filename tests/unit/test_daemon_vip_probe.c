@@ -51,19 +51,18 @@ static uint32_t run_plan(uint64_t lost_ms, uint32_t client)
     return total;
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     clients.count = 0;
-    return 0;
 }
 
-static void test_a_quiet_machine_gets_the_ports_around_its_newest_session(void **state)
+AROUND_EACH_TEST(set_up, NULL);
+
+TEST(test_a_quiet_machine_gets_the_ports_around_its_newest_session)
 {
     const struct tickle_session before[] = {session(1, 35000), session(1, 55000)};
     const struct tickle_session after[] = {before[0], session(1, 40000), before[1]};
 
-    (void)state;
     probe_note(
         &clients, (struct probe_sessions){before, 2}, (struct probe_sessions){after, 3}, START_MS);
     assert_int_equal(run_plan(START_MS + PROBE_BUSY_MS, 1), NEAR_COUNT);
@@ -72,17 +71,15 @@ static void test_a_quiet_machine_gets_the_ports_around_its_newest_session(void *
     }
 }
 
-static void test_the_near_ports_wrap_around_as_in_linux(void **state)
+TEST(test_the_near_ports_wrap_around_as_in_linux)
 {
-    (void)state;
     report_new(session(1, 60998), START_MS);
     assert_int_equal(run_plan(START_MS + PROBE_BUSY_MS, 1), NEAR_COUNT);
     assert_true(probed[60999] && !probed[61000] && probed[32768] && probed[33766]);
 }
 
-static void test_a_busy_machine_gets_each_port_that_linux_could_have_chosen(void **state)
+TEST(test_a_busy_machine_gets_each_port_that_linux_could_have_chosen)
 {
-    (void)state;
     report_new(session(1, 40000), START_MS);
     assert_int_equal(run_plan(START_MS + 1, 1), NEAR_COUNT + (LINUX_PORTS / 2));
     for (uint32_t port = 32768; port <= 60999; port += 2) {
@@ -93,20 +90,18 @@ static void test_a_busy_machine_gets_each_port_that_linux_could_have_chosen(void
     assert_true(probed[32768] && probed[32769] && probed[60999]);
 }
 
-static void test_a_machine_with_other_ports_gets_only_the_near_ones(void **state)
+TEST(test_a_machine_with_other_ports_gets_only_the_near_ones)
 {
-    (void)state;
     report_new(session(1, 65535), START_MS);
     report_new(session(2, 80), START_MS);
     assert_int_equal(run_plan(START_MS, 1), 2 * NEAR_COUNT);
     assert_true(probed[64535] && probed[65535] && probed[1024] && !probed[1023] && !probed[0]);
 }
 
-static void test_only_the_machines_that_opened_sessions_last_get_their_whole_range(void **state)
+TEST(test_only_the_machines_that_opened_sessions_last_get_their_whole_range)
 {
     const uint32_t count = PROBE_BUSY_MAX + 1;
 
-    (void)state;
     for (uint32_t i = 0; i < count; i++) {
         report_new(session(i, 40000), START_MS + i);
     }
@@ -115,12 +110,11 @@ static void test_only_the_machines_that_opened_sessions_last_get_their_whole_ran
     assert_true(probed[40000] && !probed[50000]);
 }
 
-static void test_a_machine_is_forgotten_ten_minutes_after_its_last_session(void **state)
+TEST(test_a_machine_is_forgotten_ten_minutes_after_its_last_session)
 {
     const struct tickle_session lasting = session(1, 40000);
     const uint64_t closed_ms = START_MS + (UINT64_C(3) * PROBE_MEMORY_MS);
 
-    (void)state;
     report_new(lasting, START_MS);
     probe_note(
         &clients, (struct probe_sessions){&lasting, 1}, (struct probe_sessions){NULL, 0},
@@ -129,9 +123,8 @@ static void test_a_machine_is_forgotten_ten_minutes_after_its_last_session(void 
     assert_int_equal(run_plan(closed_ms + PROBE_MEMORY_MS, 1), 0);
 }
 
-static void test_a_full_table_takes_a_machine_only_when_another_is_forgotten(void **state)
+TEST(test_a_full_table_takes_a_machine_only_when_another_is_forgotten)
 {
-    (void)state;
     for (uint32_t i = 0; i <= PROBE_CLIENTS_MAX; i++) {
         report_new(session(PROBE_CLIENTS_MAX - i, 40000), START_MS);
     }
@@ -153,13 +146,12 @@ static bool is_kept_v4(uint8_t a, uint8_t b, uint8_t c)
         ip_of_v4((const uint8_t[]){192, 0, 2, 50}), ip_of_v4((const uint8_t[]){a, b, c, 1}));
 }
 
-static void test_a_public_address_is_probed_only_in_the_network_of_the_server(void **state)
+TEST(test_a_public_address_is_probed_only_in_the_network_of_the_server)
 {
     const struct ip server = {
         {0x20, 0x01, 0x0d, 0xb8, 0, 1, [15] = 50}
     };
 
-    (void)state;
     assert_true(is_kept_v4(10, 255, 0) && is_kept_v4(172, 31, 0) && is_kept_v4(192, 168, 7));
     assert_true(is_kept_v4(100, 127, 0) && is_kept_v4(192, 0, 2));
     assert_false(is_kept_v4(198, 51, 100) || is_kept_v4(172, 32, 0) || is_kept_v4(100, 128, 0));
@@ -177,35 +169,15 @@ static void test_a_public_address_is_probed_only_in_the_network_of_the_server(vo
     }));
 }
 
-static void test_after_a_failure_the_next_machine_gets_its_turn(void **state)
+TEST(test_after_a_failure_the_next_machine_gets_its_turn)
 {
     const struct tickle_session next = session(1, 39000);
     struct tickle_session first;
 
-    (void)state;
     report_new(session(1, 40000), START_MS);
     report_new(session(2, 40000), START_MS + 1);
     probe_plan(&clients, START_MS + 1, &plan);
     probe_skip_range(&plan);
     assert_int_equal(probe_peek(&plan, &first, 1), 1);
     assert_int_equal(tickle_compare(&first, &next), 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_quiet_machine_gets_the_ports_around_its_newest_session),
-        TEST(test_the_near_ports_wrap_around_as_in_linux),
-        TEST(test_a_busy_machine_gets_each_port_that_linux_could_have_chosen),
-        TEST(test_a_machine_with_other_ports_gets_only_the_near_ones),
-        TEST(test_only_the_machines_that_opened_sessions_last_get_their_whole_range),
-        TEST(test_a_machine_is_forgotten_ten_minutes_after_its_last_session),
-        TEST(test_a_full_table_takes_a_machine_only_when_another_is_forgotten),
-        TEST(test_a_public_address_is_probed_only_in_the_network_of_the_server),
-        TEST(test_after_a_failure_the_next_machine_gets_its_turn),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

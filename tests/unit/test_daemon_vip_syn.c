@@ -20,12 +20,11 @@ static bool reads_with(const uint8_t *packet, size_t size, size_t at, uint8_t by
     return syn_read(changed, size, syn);
 }
 
-static void test_a_syn_of_each_family_is_read(void **state)
+TEST(test_a_syn_of_each_family_is_read)
 {
     const struct ip server = ip_of_v4((const uint8_t[]){10, 0, 0, 50});
     struct syn syn;
 
-    (void)state;
     assert_true(syn_read(v4, sizeof v4 - 1, &syn));
     assert_true(ip_equal(&syn.server, &server) && syn.client.bytes[15] == 9);
     assert_true(syn.client_port == 40000 && syn.server_port == 5432 && syn.size == 40);
@@ -36,22 +35,20 @@ static void test_a_syn_of_each_family_is_read(void **state)
     assert_true(syn.client_port == 40000 && syn.server_port == 5432 && syn.size == 60);
 }
 
-static void test_a_packet_that_is_cut_off_is_no_syn(void **state)
+TEST(test_a_packet_that_is_cut_off_is_no_syn)
 {
     struct syn syn;
 
-    (void)state;
     for (size_t size = 0; size < sizeof v6 - 1; size++) {
         assert_false(syn_read(v6, size, &syn));
         assert_false(size < sizeof v4 - 1 && syn_read(v4, size, &syn));
     }
 }
 
-static void test_other_packets_are_no_syn(void **state)
+TEST(test_other_packets_are_no_syn)
 {
     struct syn syn;
 
-    (void)state;
     assert_false(reads_with(v4, sizeof v4 - 1, 0, 0x4F, &syn));  /* Its header is too long. */
     assert_false(reads_with(v4, sizeof v4 - 1, 0, 0x41, &syn));  /* ... or too short. */
     assert_false(reads_with(v4, sizeof v4 - 1, 3, 0x80, &syn));  /* It had more bytes. */
@@ -61,26 +58,13 @@ static void test_other_packets_are_no_syn(void **state)
     assert_false(reads_with(v6, sizeof v6 - 1, 6, 0, &syn));     /* Another header follows. */
 }
 
-static void test_a_repeated_syn_is_of_the_same_connection(void **state)
+TEST(test_a_repeated_syn_is_of_the_same_connection)
 {
     struct syn first;
     struct syn second;
 
-    (void)state;
     assert_true(syn_read(v4, sizeof v4 - 1, &first));
     assert_true(reads_with(v4, sizeof v4 - 1, 5, 1, &second) && syn_is_same(&first, &second));
     assert_true(reads_with(v4, sizeof v4 - 1, 21, 1, &second) && !syn_is_same(&first, &second));
     assert_true(reads_with(v4, sizeof v4 - 1, 15, 1, &second) && !syn_is_same(&first, &second));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_syn_of_each_family_is_read),
-        cmocka_unit_test(test_a_packet_that_is_cut_off_is_no_syn),
-        cmocka_unit_test(test_other_packets_are_no_syn),
-        cmocka_unit_test(test_a_repeated_syn_is_of_the_same_connection),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,7 +23,7 @@ static uint32_t encode(uint32_t count)
     return tickle_encode(&head, sessions, bytes);
 }
 
-static void test_a_report_has_the_same_bytes_in_whichever_order_the_sessions_come(void **state)
+TEST(test_a_report_has_the_same_bytes_in_whichever_order_the_sessions_come)
 {
     static const char wanted[] = "\1\1"
                                  "\0\0\0\0\0\0\0\7"
@@ -32,7 +32,6 @@ static void test_a_report_has_the_same_bytes_in_whichever_order_the_sessions_com
                                  "\0\0\0\0\0\0\0\0\0\0\xff\xff\x0a\1\0\3"
                                  "\0\2\1\0\1\1";
 
-    (void)state;
     for (uint32_t first = 0; first < 2; first++) {
         sessions[first] = session(3, 256);
         sessions[1 - first] = session(3, 257);
@@ -41,12 +40,11 @@ static void test_a_report_has_the_same_bytes_in_whichever_order_the_sessions_com
     }
 }
 
-static void test_a_report_says_whether_sessions_may_be_missing(void **state)
+TEST(test_a_report_says_whether_sessions_may_be_missing)
 {
     struct tickle_head head = {.epoch = 7, .is_partial = true};
     struct tickle_head read;
 
-    (void)state;
     assert_true(tickle_decode(bytes, tickle_encode(&head, sessions, bytes), &read));
     assert_int_equal(bytes[1], 2);
     assert_true(read.is_partial && !read.is_settled);
@@ -54,7 +52,7 @@ static void test_a_report_says_whether_sessions_may_be_missing(void **state)
     assert_false(read.is_partial);
 }
 
-static void test_batches_give_each_session_once(void **state)
+TEST(test_batches_give_each_session_once)
 {
     struct tickle_session batch[7];
     struct tickle_head head;
@@ -62,7 +60,6 @@ static void test_batches_give_each_session_once(void **state)
     uint32_t next = 0;
     uint32_t count;
 
-    (void)state;
     for (uint16_t i = 0; i < 100; i++) {
         sessions[i] = session(1 + i % 9U, (uint16_t)(40000 + i));
     }
@@ -76,12 +73,11 @@ static void test_batches_give_each_session_once(void **state)
     assert_int_equal(next, 100);
 }
 
-static void test_a_full_report_says_how_many_sessions_had_room(void **state)
+TEST(test_a_full_report_says_how_many_sessions_had_room)
 {
     struct tickle_head head = {.epoch = 7, .count = 2000};
     struct tickle_head read;
 
-    (void)state;
     for (uint32_t i = 0; i < head.count; i++) {
         sessions[i] = session(i, 40000);
     }
@@ -90,12 +86,11 @@ static void test_a_full_report_says_how_many_sessions_had_room(void **state)
     assert_int_equal(read.count, 1724);
 }
 
-static void test_a_report_that_is_cut_or_of_another_kind_is_refused(void **state)
+TEST(test_a_report_that_is_cut_or_of_another_kind_is_refused)
 {
     struct tickle_head head;
     uint32_t size;
 
-    (void)state;
     sessions[0] = session(1, 40000);
     size = encode(1);
     for (uint32_t cut = 0; cut <= size + 1; cut++) {
@@ -105,7 +100,7 @@ static void test_a_report_that_is_cut_or_of_another_kind_is_refused(void **state
     assert_false(tickle_decode(bytes, size, &head));
 }
 
-static void test_a_report_names_only_single_machines_of_one_family(void **state)
+TEST(test_a_report_names_only_single_machines_of_one_family)
 {
     const struct ip wrong[] = {
         ip_of_v4((const uint8_t[]){127, 0, 0, 1}),
@@ -115,7 +110,6 @@ static void test_a_report_names_only_single_machines_of_one_family(void **state)
     };
     struct tickle_head head;
 
-    (void)state;
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         sessions[0] = session(1, 40000);
         sessions[0].client = wrong[i];
@@ -123,11 +117,10 @@ static void test_a_report_names_only_single_machines_of_one_family(void **state)
     }
 }
 
-static void test_two_lists_become_one_in_which_each_session_is_found(void **state)
+TEST(test_two_lists_become_one_in_which_each_session_is_found)
 {
     const struct tickle_session absent = session(2, 7);
 
-    (void)state;
     for (uint16_t i = 0; i < 9; i++) {
         sessions[i] = session(1, (uint16_t)(9 - (i % 5)));
     }
@@ -140,7 +133,7 @@ static void test_two_lists_become_one_in_which_each_session_is_found(void **stat
     assert_int_equal(tickle_find(sessions, 5, &absent), 5);
 }
 
-static void test_a_reset_has_the_number_that_the_answer_expects(void **state)
+TEST(test_a_reset_has_the_number_that_the_answer_expects)
 {
     /* From 10.1.0.3:256 to 10.0.0.50:5432, cut behind the header of TCP. */
     uint8_t packet[] = "\x45\0\0\x34\0\0\x40\0\x40\6\0\0\x0a\1\0\3\x0a\0\0\x32"
@@ -148,7 +141,6 @@ static void test_a_reset_has_the_number_that_the_answer_expects(void **state)
     const struct tickle_session asked = session(3, 256);
     struct tickle_answer answer;
 
-    (void)state;
     assert_false(tickle_read_answer(packet, 39, &answer));
     assert_true(tickle_read_answer(packet, 40, &answer));
     assert_int_equal(tickle_find(&asked, 1, &answer.session), 0);
@@ -160,20 +152,4 @@ static void test_a_reset_has_the_number_that_the_answer_expects(void **state)
     assert_true(tickle_read_answer(packet, 40, &answer) && answer.is_reset);
     packet[33] = 0x02; /* The SYN of a new session. */
     assert_false(tickle_read_answer(packet, 40, &answer));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_report_has_the_same_bytes_in_whichever_order_the_sessions_come),
-        cmocka_unit_test(test_a_report_says_whether_sessions_may_be_missing),
-        cmocka_unit_test(test_batches_give_each_session_once),
-        cmocka_unit_test(test_a_full_report_says_how_many_sessions_had_room),
-        cmocka_unit_test(test_a_report_that_is_cut_or_of_another_kind_is_refused),
-        cmocka_unit_test(test_a_report_names_only_single_machines_of_one_family),
-        cmocka_unit_test(test_two_lists_become_one_in_which_each_session_is_found),
-        cmocka_unit_test(test_a_reset_has_the_number_that_the_answer_expects),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

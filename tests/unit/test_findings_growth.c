@@ -14,9 +14,8 @@ static struct sizes sizes;
 static uint64_t now_ms;
 
 /* 12000 MB of 100000 are free. */
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     growth = (struct growth){0};
     machine = (struct machine){
         .disk_count = 1,
@@ -24,8 +23,9 @@ static int set_up(void **state)
     };
     sizes = (struct sizes){.measured_ms = 0};
     now_ms = 1000;
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 /* Each look, five seconds after the last, finds `bytes` more in each kind of the mask. */
 static const char *grow(uint32_t kinds, uint64_t bytes, uint32_t looks)
@@ -41,7 +41,7 @@ static const char *grow(uint32_t kinds, uint64_t bytes, uint32_t looks)
     return machine.disks[0].outlook;
 }
 
-static void test_each_cause_is_named(void **state)
+TEST(test_each_cause_is_named)
 {
     static const struct {
         uint32_t kinds;
@@ -59,7 +59,7 @@ static void test_each_cause_is_named(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char expected[MACHINE_OUTLOOK_SIZE];
 
-        (void)set_up(state);
+        set_up();
         text_print(
             expected, sizeof expected,
             "at the current rate it will be full in about 19 minutes, because %s", cases[i].cause);
@@ -67,24 +67,21 @@ static void test_each_cause_is_named(void **state)
     }
 }
 
-static void test_slow_growth_is_seen_over_an_hour(void **state)
+TEST(test_slow_growth_is_seen_over_an_hour)
 {
-    (void)state;
     assert_string_equal(
         grow(1U << SIZE_TABLES, MB / 50, 1000),
         "at the current rate it will be full in about 34 days, because tables are growing");
 }
 
-static void test_a_runaway_statement_is_not_averaged_away(void **state)
+TEST(test_a_runaway_statement_is_not_averaged_away)
 {
-    (void)state;
     assert_string_equal(grow(0, 0, 1000), "");
     assert_non_null(strstr(grow(1U << SIZE_TEMPORARY, 300 * MB, 30), "less than 2 minutes"));
 }
 
-static void test_a_disk_that_has_stopped_filling_gets_no_forecast(void **state)
+TEST(test_a_disk_that_has_stopped_filling_gets_no_forecast)
 {
-    (void)state;
     assert_non_null(strstr(grow(1U << SIZE_TABLES, 996 * MB, 12), "less than 2 minutes"));
     (void)grow(0, 0, 5);
     for (uint32_t i = 0; i < 50; i++) {
@@ -93,9 +90,8 @@ static void test_a_disk_that_has_stopped_filling_gets_no_forecast(void **state)
     assert_non_null(strstr(grow(1U << SIZE_TABLES, 10 * MB, 1), "it will be full in"));
 }
 
-static void test_growth_in_steps_keeps_its_forecast(void **state)
+TEST(test_growth_in_steps_keeps_its_forecast)
 {
-    (void)state;
     (void)grow(0, 0, 1);
     for (uint32_t i = 0; i < 10; i++) {
         (void)grow(1U << SIZE_WAL, 16 * MB, 1);
@@ -103,18 +99,16 @@ static void test_growth_in_steps_keeps_its_forecast(void **state)
     }
 }
 
-static void test_a_full_disk_gets_its_cause_and_no_forecast(void **state)
+TEST(test_a_full_disk_gets_its_cause_and_no_forecast)
 {
     static const char *const expected = "less than 1 MB is free, because tables have grown";
 
-    (void)state;
     assert_string_equal(grow(1U << SIZE_TABLES, 1000 * MB, 12), expected);
     assert_string_equal(grow(0, 0, 60), expected);
 }
 
-static void test_a_disk_that_was_full_at_the_first_look_names_its_largest_part(void **state)
+TEST(test_a_disk_that_was_full_at_the_first_look_names_its_largest_part)
 {
-    (void)state;
     machine.disks[0].free_bytes = 0;
     sizes.bytes[SIZE_TABLES] = 40000 * MB;
     assert_string_equal(grow(0, 0, 1), "less than 1 MB is free");
@@ -123,20 +117,18 @@ static void test_a_disk_that_was_full_at_the_first_look_names_its_largest_part(v
     assert_string_equal(grow(0, 0, 1), "less than 1 MB is free, and most of the disk holds tables");
 }
 
-static void test_wal_on_another_volume_is_not_blamed(void **state)
+TEST(test_wal_on_another_volume_is_not_blamed)
 {
-    (void)state;
     machine.disk_count = 2;
     machine.wal_disk = 1;
     assert_non_null(strstr(grow(1U << SIZE_WAL, 50 * MB, 3), "outside the database"));
 }
 
-static void test_only_a_low_disk_has_an_outlook_and_the_finding_shows_it(void **state)
+TEST(test_only_a_low_disk_has_an_outlook_and_the_finding_shows_it)
 {
     struct findings found = {0};
     struct finding one;
 
-    (void)state;
     machine.disks[0].free_bytes = 15200 * MB;
     assert_string_equal(grow(1U << SIZE_TABLES, 50 * MB, 3), "");
     (void)grow(1U << SIZE_TABLES, 50 * MB, 3);
@@ -144,23 +136,4 @@ static void test_only_a_low_disk_has_an_outlook_and_the_finding_shows_it(void **
     assert_true(findings_find(&found, FINDING_DISK_LOW, &one));
     assert_non_null(
         strstr(one.text, "stops this node; at the current rate it will be full in about"));
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_each_cause_is_named),
-        TEST(test_slow_growth_is_seen_over_an_hour),
-        TEST(test_a_runaway_statement_is_not_averaged_away),
-        TEST(test_a_disk_that_has_stopped_filling_gets_no_forecast),
-        TEST(test_growth_in_steps_keeps_its_forecast),
-        TEST(test_a_full_disk_gets_its_cause_and_no_forecast),
-        TEST(test_a_disk_that_was_full_at_the_first_look_names_its_largest_part),
-        TEST(test_wal_on_another_volume_is_not_blamed),
-        TEST(test_only_a_low_disk_has_an_outlook_and_the_finding_shows_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,18 +1,14 @@
 /* The rows, the sentences that are made of them, and lists that are full or damaged. */
 #include "findings/render.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/text.h"
 #include "tests/lib/found.h"
+#include "tests/lib/test.h"
 
-static void test_every_row_makes_a_sentence_and_has_its_own_code(void **state)
+TEST(test_every_row_makes_a_sentence_and_has_its_own_code)
 {
-    (void)state;
     for (enum finding_code code = 0; code < FINDING_UNKNOWN; code++) {
         struct findings list = {0};
         struct finding one;
@@ -28,12 +24,11 @@ static void test_every_row_makes_a_sentence_and_has_its_own_code(void **state)
     }
 }
 
-static void test_arguments_fill_the_names_in_their_order(void **state)
+TEST(test_arguments_fill_the_names_in_their_order)
 {
     char sentence[FINDING_SENTENCE_SIZE];
     struct finding one;
 
-    (void)state;
     finding_make(&one, FINDING_SESSION_BLOCKS, finding_number(7), "a\n{pid}\x1f", "idle", "replay");
     assert_string_equal(
         finding_sentence(&one, sentence, sizeof sentence),
@@ -47,11 +42,10 @@ static void test_arguments_fill_the_names_in_their_order(void **state)
     assert_string_equal(one.text, "the logical slot \"cdc\" was not created: ?");
 }
 
-static void test_the_worst_comes_first_and_nothing_twice(void **state)
+TEST(test_the_worst_comes_first_and_nothing_twice)
 {
     struct findings list = {0};
 
-    (void)state;
     findings_add(&list, FINDING_ACCEPTED_CODE_UNKNOWN, "x");
     findings_add(&list, FINDING_FSYNC_OFF);
     findings_add(&list, FINDING_ARCHIVE_FAILS, "fails");
@@ -63,12 +57,11 @@ static void test_the_worst_comes_first_and_nothing_twice(void **state)
         "no_primary read_only_by_alter_system archive_fails fsync_off accepted_code_unknown");
 }
 
-static void test_a_topic_is_replaced_as_a_whole(void **state)
+TEST(test_a_topic_is_replaced_as_a_whole)
 {
     struct findings list = {0};
     struct findings found = {0};
 
-    (void)state;
     findings_add(&list, FINDING_FSYNC_OFF);
     findings_add(&list, FINDING_ARCHIVE_FAILS, "fails");
     findings_add(&found, FINDING_RESTORE_HANGS);
@@ -79,7 +72,7 @@ static void test_a_topic_is_replaced_as_a_whole(void **state)
     assert_string_equal(found_codes(&list), "fsync_off");
 }
 
-static void test_a_full_list_counts_the_rest_and_keeps_its_traits(void **state)
+TEST(test_a_full_list_counts_the_rest_and_keeps_its_traits)
 {
     struct findings list = {0};
     struct findings copy = {0};
@@ -87,7 +80,6 @@ static void test_a_full_list_counts_the_rest_and_keeps_its_traits(void **state)
     uint32_t shown = 0;
     char text[400];
 
-    (void)state;
     findings_add(&list, FINDING_LIBRARY_REFUSED, "shared_preload_libraries", "no such file");
     for (uint32_t i = 0; i < 100; i++) {
         findings_add(&list, FINDING_SLOT_NOT_MADE + i % 10, finding_number(i), "why");
@@ -107,11 +99,10 @@ static void test_a_full_list_counts_the_rest_and_keeps_its_traits(void **state)
     assert_false(findings_have_trait(&copy, FINDING_RANKS_LAST));
 }
 
-static void test_many_findings_of_one_code_leave_room_for_others(void **state)
+TEST(test_many_findings_of_one_code_leave_room_for_others)
 {
     struct findings list = {0};
 
-    (void)state;
     findings_add(&list, FINDING_FSYNC_OFF);
     for (uint32_t i = 0; i < 100; i++) {
         findings_add(&list, FINDING_SLOT_LOST_WAL, finding_number(i));
@@ -120,7 +111,7 @@ static void test_many_findings_of_one_code_leave_room_for_others(void **state)
     assert_int_equal(findings_left_out(&list), 100 - FINDINGS_ALIKE);
 }
 
-static void test_a_newer_code_is_shown_and_a_damaged_record_is_not(void **state)
+TEST(test_a_newer_code_is_shown_and_a_damaged_record_is_not)
 {
     struct findings list = {
         .records = "cut\0371\n\nnew_thing\0379\0374\037s\037it \033is\037:\037act\037\037more\037\n"
@@ -128,7 +119,6 @@ static void test_a_newer_code_is_shown_and_a_damaged_record_is_not(void **state)
     struct finding one;
     char text[200];
 
-    (void)state;
     assert_string_equal(found_codes(&list), "new_thing");
     assert_true(findings_find(&list, FINDING_UNKNOWN, &one));
     assert_int_equal(one.level, FINDING_WRONG);
@@ -137,25 +127,23 @@ static void test_a_newer_code_is_shown_and_a_damaged_record_is_not(void **state)
     assert_string_equal(text, "it  is: act");
 }
 
-static void test_the_private_part_of_a_row_is_only_in_the_detail(void **state)
+TEST(test_the_private_part_of_a_row_is_only_in_the_detail)
 {
     char sentence[FINDING_SENTENCE_SIZE];
     struct finding one;
 
-    (void)state;
     finding_make(&one, FINDING_BACKUP_FAILS, "backup", "no room", "secret");
     assert_string_equal(one.text, "pgBackRest's backup failed and will be retried: no room");
     assert_string_equal(one.detail, "secret");
     assert_null(strstr(finding_sentence(&one, sentence, sizeof sentence), "secret"));
 }
 
-static void test_the_summaries_come_without_notes_and_details(void **state)
+TEST(test_the_summaries_come_without_notes_and_details)
 {
     struct findings list = {0};
     struct finding_texts texts;
     struct finding one;
 
-    (void)state;
     findings_add(&list, FINDING_ACCEPTED_CODE_UNKNOWN, "x");
     findings_add(&list, FINDING_DAEMON_NEEDS_RESTART, "name");
     findings_add(&list, FINDING_ALL_LOGINS_FAIL, "no");
@@ -173,7 +161,7 @@ static void test_the_summaries_come_without_notes_and_details(void **state)
 }
 
 /* Each of these acts does harm if the same effect has another cause. */
-static void test_a_remedy_names_its_condition_before_its_act(void **state)
+TEST(test_a_remedy_names_its_condition_before_its_act)
 {
     static const struct {
         enum finding_code code;
@@ -190,7 +178,6 @@ static void test_a_remedy_names_its_condition_before_its_act(void **state)
         {FINDING_WAITS_FOR_ARCHIVE,          "if both work",                        "reinit"              },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         struct finding one;
         const char *condition;
@@ -201,22 +188,4 @@ static void test_a_remedy_names_its_condition_before_its_act(void **state)
         assert_non_null(strstr(condition, rows[i].act));
         assert_ptr_equal(strstr(one.remedy, rows[i].act), strstr(condition, rows[i].act));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_remedy_names_its_condition_before_its_act),
-        cmocka_unit_test(test_every_row_makes_a_sentence_and_has_its_own_code),
-        cmocka_unit_test(test_arguments_fill_the_names_in_their_order),
-        cmocka_unit_test(test_the_worst_comes_first_and_nothing_twice),
-        cmocka_unit_test(test_a_topic_is_replaced_as_a_whole),
-        cmocka_unit_test(test_a_full_list_counts_the_rest_and_keeps_its_traits),
-        cmocka_unit_test(test_many_findings_of_one_code_leave_room_for_others),
-        cmocka_unit_test(test_a_newer_code_is_shown_and_a_damaged_record_is_not),
-        cmocka_unit_test(test_the_private_part_of_a_row_is_only_in_the_detail),
-        cmocka_unit_test(test_the_summaries_come_without_notes_and_details),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

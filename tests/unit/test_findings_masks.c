@@ -28,9 +28,8 @@ static void on_act(void *owner, const char *kind, uint64_t epoch, const char *me
     text_copy_cut(recorded, sizeof recorded, message);
 }
 
-static void test_the_log_and_an_event_have_no_quoted_password(void **state)
+TEST(test_the_log_and_an_event_have_no_quoted_password)
 {
-    (void)state;
     log_set_sink(on_log);
     act_set_sink(on_act, NULL);
     act_log("settings", "left out: %s", QUOTED);
@@ -38,35 +37,22 @@ static void test_the_log_and_an_event_have_no_quoted_password(void **state)
     assert_string_equal(recorded, "left out: " MASKED);
 }
 
-static void test_a_finding_has_none_and_keeps_its_own_words(void **state)
+TEST(test_a_finding_has_none_and_keeps_its_own_words)
 {
     struct finding finding;
 
-    (void)state;
     finding_make(&finding, FINDING_ALTER_SYSTEM_TAKEN_BACK, QUOTED);
     assert_true(text_ends_with(finding.text, MASKED));
     assert_non_null(strstr(finding.remedy, "postgresql.auto.conf.refused"));
 }
 
-static void test_the_reason_after_the_name_of_a_file_or_variable_stays(void **state)
+TEST(test_the_reason_after_the_name_of_a_file_or_variable_stays)
 {
     static const char message[] = "could not read \"/run/secrets/raft.password\": no such file";
 
-    (void)state;
     log_set_sink(on_log);
     log_error("%s", message);
     assert_string_equal(logged, message);
     log_warning("PATRONI_SUPERUSER_PASSWORD: has quotes around it");
     assert_true(text_ends_with(logged, "has quotes around it"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_log_and_an_event_have_no_quoted_password),
-        cmocka_unit_test(test_a_finding_has_none_and_keeps_its_own_words),
-        cmocka_unit_test(test_the_reason_after_the_name_of_a_file_or_variable_stays),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

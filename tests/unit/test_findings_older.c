@@ -4,9 +4,8 @@
 #include "base/attr.h"
 #include "findings/older.h"
 
-static void test_only_a_whole_proof_holds(void **state)
+TEST(test_only_a_whole_proof_holds)
 {
-    (void)state;
     assert_true(older_proof_holds("commits of n1 waited for n2"));
     assert_false(older_proof_holds(""));
     assert_false(older_proof_holds("none, commits may be lost: commits of n1 waited for n2"));
@@ -14,7 +13,7 @@ static void test_only_a_whole_proof_holds(void **state)
         "with a lower synchronous_commit, commits may be lost; other commits of n1"));
 }
 
-static void test_each_answer_has_its_code(void **state)
+TEST(test_each_answer_has_its_code)
 {
     static const char *const answers[] = {
         [ANSWER_PLAIN] = "reload scheduled",
@@ -28,19 +27,8 @@ static void test_each_answer_has_its_code(void **state)
         [ANSWER_NOT_LOWER] = "server version is not lower than the one given",
     };
 
-    (void)state;
     for (size_t code = 0; code < ARRAY_SIZE(answers); code++) {
         assert_int_equal(older_answer_code(answers[code]), code);
         assert_int_equal(answer_code_find(answer_code_name((enum answer_code)code)), code);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_a_whole_proof_holds),
-        cmocka_unit_test(test_each_answer_has_its_code),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

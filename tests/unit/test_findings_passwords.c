@@ -19,9 +19,8 @@ static const char *tell(void)
                : "";
 }
 
-static void test_each_secret_with_two_passwords_is_named_once(void **state)
+TEST(test_each_secret_with_two_passwords_is_named_once)
 {
-    (void)state;
     conf = (struct conf){.raft.password = "new"};
     assert_string_equal(tell(), "");
     conf.postgresql.superuser = (struct conf_user){.username = "postgres", .next_password = "a"};
@@ -34,19 +33,8 @@ static void test_each_secret_with_two_passwords_is_named_once(void **state)
     assert_non_null(strstr(tell(), "for superuser, replication, rewind, api, raft;"));
 }
 
-static void test_a_byte_order_mark_in_the_file_of_a_password_is_no_rotation(void **state)
+TEST(test_a_byte_order_mark_in_the_file_of_a_password_is_no_rotation)
 {
-    (void)state;
     conf = (struct conf){.raft.password = "word", .raft.old_password = "\xef\xbb\xbfword"};
     assert_string_equal(tell(), "");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_secret_with_two_passwords_is_named_once),
-        cmocka_unit_test(test_a_byte_order_mark_in_the_file_of_a_password_is_no_rotation),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,19 +31,17 @@ static void assert_note(enum finding_code code, const char *words)
     assert_int_equal(view.verdict.level, VERDICT_OK);
 }
 
-static void test_three_equal_nodes_have_no_note(void **state)
+TEST(test_three_equal_nodes_have_no_note)
 {
-    (void)state;
     settle(lab_new(3));
     assert_string_equal(view.findings.records, "");
 }
 
-static void test_the_layout_makes_notes_and_leaves_the_verdict_alone(void **state)
+TEST(test_the_layout_makes_notes_and_leaves_the_verdict_alone)
 {
     struct lab *lab = lab_new(2);
     struct cluster_member *member = &lab_node(lab, 1)->settings.member;
 
-    (void)state;
     lab->dynamic.sync_strict = true;
     lab_daemon_dies(lab, 1);
     text_copy_cut(member->site, sizeof member->site, "dca");
@@ -54,11 +52,10 @@ static void test_the_layout_makes_notes_and_leaves_the_verdict_alone(void **stat
     assert_note(FINDING_SITE_MISSING, "n2 has no site");
 }
 
-static void test_commits_on_fewer_nodes_than_may_be_lost_are_a_note(void **state)
+TEST(test_commits_on_fewer_nodes_than_may_be_lost_are_a_note)
 {
     struct lab *lab = lab_new(5);
 
-    (void)state;
     lab->dynamic.sync_mode = HA_SYNC_ON;
     lab->dynamic.sync_node_count = 1;
     lab->dynamic.maximum_sync_lag_bytes = UINT64_MAX;
@@ -66,9 +63,8 @@ static void test_commits_on_fewer_nodes_than_may_be_lost_are_a_note(void **state
     assert_note(FINDING_SYNC_COUNT_LOW, "commits wait for only 1");
 }
 
-static void test_a_node_that_has_just_joined_is_not_told_to_recover(void **state)
+TEST(test_a_node_that_has_just_joined_is_not_told_to_recover)
 {
-    (void)state;
     for (uint32_t count = 3; count <= 5; count += 2) {
         struct lab *lab = lab_new(count);
 
@@ -82,16 +78,4 @@ static void test_a_node_that_has_just_joined_is_not_told_to_recover(void **state
         assert_null(strstr(view.problem, "recover"));
         assert_null(strstr(view.problem, "in that case"));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_three_equal_nodes_have_no_note),
-        cmocka_unit_test(test_the_layout_makes_notes_and_leaves_the_verdict_alone),
-        cmocka_unit_test(test_commits_on_fewer_nodes_than_may_be_lost_are_a_note),
-        cmocka_unit_test(test_a_node_that_has_just_joined_is_not_told_to_recover),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

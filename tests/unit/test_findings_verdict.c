@@ -14,15 +14,15 @@
 static struct lab *lab;
 static struct ha_view view;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab->write_bytes = 0; /* The replicas have the same WAL. */
     lab_run(lab, 2000);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static struct pg_clients *clients(uint64_t id)
 {
@@ -86,11 +86,10 @@ static bool another_serves(const struct lab *all)
     return lab_somebody_serves(all) && lab_primary(all) != 1;
 }
 
-static void test_a_replica_that_does_not_find_the_last_backup_is_named(void **state)
+TEST(test_a_replica_that_does_not_find_the_last_backup_is_named)
 {
     struct pg_backups *replica = &lab_node(lab, 2)->pg.facts.backups;
 
-    (void)state;
     lab_node(lab, 1)->pg.facts.backups.last_wall_ms = 5000000;
     replica->looked_wall_ms = 5060000; /* NFS may not have shown it yet. */
     expect(2, "", VERDICT_OK);
@@ -112,9 +111,8 @@ static void add_repository(uint64_t id, uint32_t number)
         (struct pg_repository){.flags = PG_REPOSITORY_EXISTS, .last_wall_ms = 5000000};
 }
 
-static void test_a_replica_without_the_second_repository_comes_last(void **state)
+TEST(test_a_replica_without_the_second_repository_comes_last)
 {
-    (void)state;
     add_repository(1, 2);
     add_repository(3, 2);
     expect(2, "", VERDICT_OK); /* Its own daemon warns of that. */
@@ -128,9 +126,8 @@ static void test_a_replica_without_the_second_repository_comes_last(void **state
     lab_until(lab, another_serves, 20000);
 }
 
-static void test_a_second_repository_that_was_away_is_not_called_another_one(void **state)
+TEST(test_a_second_repository_that_was_away_is_not_called_another_one)
 {
-    (void)state;
     add_repository(1, 2);
     add_repository(2, 2);
     repository_of(2, 2)->last_wall_ms = 4000000;
@@ -140,9 +137,8 @@ static void test_a_second_repository_that_was_away_is_not_called_another_one(voi
     expect(2, "", VERDICT_OK);
 }
 
-static void test_a_failed_restore_test_warns_until_a_later_one_passes_anywhere(void **state)
+TEST(test_a_failed_restore_test_warns_until_a_later_one_passes_anywhere)
 {
-    (void)state;
     around(2)->restore_test =
         (struct ha_restore_test){.failed_wall_ms = 2000, .refused_wall_ms = 4000};
     findings_add(&around(2)->findings, FINDING_BACKUP_TEST_FAILED, "then", "cause", "error");
@@ -155,9 +151,8 @@ static void test_a_failed_restore_test_warns_until_a_later_one_passes_anywhere(v
     expect(2, "", VERDICT_OK);
 }
 
-static void test_a_missing_or_other_vip_is_named(void **state)
+TEST(test_a_missing_or_other_vip_is_named)
 {
-    (void)state;
     set_vip(1, "10.0.0.5, 10.0.0.6");
     expect(2, "", VERDICT_OK); /* The replicas are of an older version. */
     set_vip(2, "10.0.0.6, 10.0.0.5");
@@ -177,9 +172,8 @@ static void test_a_missing_or_other_vip_is_named(void **state)
     assert_true(says(1, "no machine has that address now"));
 }
 
-static void test_another_site_and_a_replica_that_never_leads_need_no_vip(void **state)
+TEST(test_another_site_and_a_replica_that_never_leads_need_no_vip)
 {
-    (void)state;
     set_vip(1, "10.0.0.5");
     set_vip(2, "");
     set_vip(3, "10.9.0.5");
@@ -188,9 +182,8 @@ static void test_another_site_and_a_replica_that_never_leads_need_no_vip(void **
     expect(2, "", VERDICT_OK);
 }
 
-static void test_a_flaw_decides_among_equals(void **state)
+TEST(test_a_flaw_decides_among_equals)
 {
-    (void)state;
     expect(2, "", VERDICT_OK);
     assert_int_equal(view.forecast.successor, 2);
     findings_add(reported(2), FINDING_LOCALE_MISSING, "");
@@ -201,9 +194,8 @@ static void test_a_flaw_decides_among_equals(void **state)
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_more_wal_counts_more_than_a_flaw(void **state)
+TEST(test_more_wal_counts_more_than_a_flaw)
 {
-    (void)state;
     findings_add(&around(2)->findings, FINDING_SERVER_CERTIFICATE_EXPIRED);
     lab_node(lab, 3)->pg.stalled = true;
     lab->write_bytes = 10;
@@ -213,9 +205,8 @@ static void test_more_wal_counts_more_than_a_flaw(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
-static void test_connections_that_are_used_up_are_named(void **state)
+TEST(test_connections_that_are_used_up_are_named)
 {
-    (void)state;
     clients(1)->uses[PG_USE_CONNECTIONS] = (struct pg_use){"app", .used = 90, .limit = 97};
     expect(1, "connections_nearly_used_up", VERDICT_WARNING);
     clients(1)->uses[PG_USE_CONNECTIONS].used = 97;
@@ -227,9 +218,8 @@ static void test_connections_that_are_used_up_are_named(void **state)
     assert_int_equal(view.forecast.successor, 2); /* That passes. */
 }
 
-static void test_a_closed_port_is_named_in_the_place_of_what_follows(void **state)
+TEST(test_a_closed_port_is_named_in_the_place_of_what_follows)
 {
-    (void)state;
     around(2)->ports_closed = around(3)->ports_open = bit_of(1);
     expect(1, "port_closed_to_some", VERDICT_WARNING);
     assert_true(says(1, "but n2 cannot connect to port"));
@@ -243,18 +233,16 @@ static void test_a_closed_port_is_named_in_the_place_of_what_follows(void **stat
     expect(1, "port_closed confirmation_forged", VERDICT_WRONG);
 }
 
-static void test_a_replica_whose_port_is_closed_comes_last(void **state)
+TEST(test_a_replica_whose_port_is_closed_comes_last)
 {
-    (void)state;
     around(1)->ports_closed = around(3)->ports_closed = bit_of(2);
     expect(2, "port_closed", VERDICT_WARNING);
     assert_true(says(2, "after a failover: open this port"));
     assert_int_equal(view.forecast.successor, 3);
 }
 
-static void test_commits_that_wait_for_a_paused_replica_name_it(void **state)
+TEST(test_commits_that_wait_for_a_paused_replica_name_it)
 {
-    (void)state;
     lab_node(lab, 2)->pg.gets_no_wal = lab_node(lab, 2)->pg.facts.replay_paused = true;
     findings_add(reported(1), FINDING_COMMITS_WAIT, "too few standbys get WAL", "repair them");
     expect(1, "commits_wait paused_replica_awaited", VERDICT_WRONG);
@@ -262,17 +250,15 @@ static void test_commits_that_wait_for_a_paused_replica_name_it(void **state)
     assert_null(strstr(view.members[0].problem, "repair"));
 }
 
-static void test_a_replica_without_a_library_of_the_settings_comes_last(void **state)
+TEST(test_a_replica_without_a_library_of_the_settings_comes_last)
 {
-    (void)state;
     findings_add(reported(2), FINDING_LIBRARY_REFUSED, "shared_preload_libraries", "no such file");
     expect(2, "library_refused", VERDICT_WARNING);
     assert_int_equal(view.forecast.successor, 3);
 }
 
-static void test_a_forgotten_slot_is_measured_by_its_disk(void **state)
+TEST(test_a_forgotten_slot_is_measured_by_its_disk)
 {
-    (void)state;
     clients(1)->uses[PG_USE_SLOT] = (struct pg_use){"old", .used = 600 * MB};
     *around(1) = (struct ha_surroundings){.wal_size_bytes = 9000 * MB, .wal_free_bytes = 7000 * MB};
     expect(1, "", VERDICT_OK);
@@ -286,11 +272,10 @@ static void test_a_forgotten_slot_is_measured_by_its_disk(void **state)
     expect(1, "slot_forgotten", VERDICT_WARNING);
 }
 
-static void test_access_lines_are_compared_but_for_those_of_members(void **state)
+TEST(test_access_lines_are_compared_but_for_those_of_members)
 {
     const char *host = lab_node(lab, 2)->ha->settings.member.pg_host;
 
-    (void)state;
     assert_string_not_equal(host, "");
     clients(1)->knows_access = clients(2)->knows_access = true;
     clients(1)->access[0] = (struct pg_access){.crc = 8, .host_crc = crc32c(0, host, strlen(host))};
@@ -302,18 +287,16 @@ static void test_access_lines_are_compared_but_for_those_of_members(void **state
     assert_int_equal(view.forecast.successor, 3);
 }
 
-static void test_one_problem_does_not_erase_another(void **state)
+TEST(test_one_problem_does_not_erase_another)
 {
-    (void)state;
     lab_node(lab, 1)->pg.facts.fsync_off = true;
     findings_add(reported(1), FINDING_ARCHIVE_FAILS, "fails");
     expect(1, "archive_fails fsync_off", VERDICT_WARNING);
     assert_true(says(1, "archive_command fails") && says(1, "; and fsync is off"));
 }
 
-static void test_an_outage_is_wrong_only_on_the_primary(void **state)
+TEST(test_an_outage_is_wrong_only_on_the_primary)
 {
-    (void)state;
     findings_add(reported(2), FINDING_PROCESSES_USED_UP);
     expect(2, "processes_used_up", VERDICT_WARNING);
     assert_int_equal(level_of(2, FINDING_PROCESSES_USED_UP), FINDING_WARNING);
@@ -322,11 +305,10 @@ static void test_an_outage_is_wrong_only_on_the_primary(void **state)
     assert_int_equal(level_of(1, FINDING_PROCESSES_USED_UP), FINDING_WRONG);
 }
 
-static void test_a_note_changes_no_verdict(void **state)
+TEST(test_a_note_changes_no_verdict)
 {
     struct finding note;
 
-    (void)state;
     finding_make(&note, FINDING_FSYNC_OFF);
     note.level = FINDING_NOTE;
     findings_put(reported(1), &note);
@@ -334,9 +316,8 @@ static void test_a_note_changes_no_verdict(void **state)
     assert_string_equal(view.members[0].problem, "");
 }
 
-static void test_an_accepted_finding_is_a_note_and_still_ranks(void **state)
+TEST(test_an_accepted_finding_is_a_note_and_still_ranks)
 {
-    (void)state;
     findings_add(reported(2), FINDING_LIBRARY_REFUSED, "a:b", "no such file");
     set_accepted("library_refused@n1\nlibrary_refused:a\nfsync_off\n");
     expect(2, "library_refused", VERDICT_WARNING);
@@ -350,9 +331,8 @@ static void test_an_accepted_finding_is_a_note_and_still_ranks(void **state)
     assert_string_equal(view.problem, "");
 }
 
-static void test_nobody_can_accept_that_nodes_are_down(void **state)
+TEST(test_nobody_can_accept_that_nodes_are_down)
 {
-    (void)state;
     set_accepted("daemon_unreachable\nno_quorum\n");
     lab_node(lab, 2)->pg.facts.fsync_off = true;
     expect(2, "fsync_off", VERDICT_WARNING);
@@ -367,9 +347,8 @@ static void test_nobody_can_accept_that_nodes_are_down(void **state)
     assert_string_not_equal(view.problem, "");
 }
 
-static void test_a_full_list_does_not_change_the_rank(void **state)
+TEST(test_a_full_list_does_not_change_the_rank)
 {
-    (void)state;
     findings_add(reported(2), FINDING_LIBRARY_REFUSED, "shared_preload_libraries", "no such file");
     for (uint32_t i = 0; i < 100; i++) {
         findings_add(reported(2), FINDING_SLOT_NOT_MADE + i % 10, finding_number(i), "why");
@@ -381,11 +360,10 @@ static void test_a_full_list_does_not_change_the_rank(void **state)
     assert_int_equal(view.forecast.successor, 3);
 }
 
-static void test_a_detail_stays_on_its_node(void **state)
+TEST(test_a_detail_stays_on_its_node)
 {
     struct finding one;
 
-    (void)state;
     finding_make(&one, FINDING_ARCHIVE_FAILS, "fails");
     text_copy_cut(one.detail, sizeof one.detail, "secret");
     findings_put(reported(2), &one);
@@ -396,9 +374,8 @@ static void test_a_detail_stays_on_its_node(void **state)
     assert_false(says(3, "secret"));
 }
 
-static void test_a_replica_that_is_down_is_wrong_but_not_urgent(void **state)
+TEST(test_a_replica_that_is_down_is_wrong_but_not_urgent)
 {
-    (void)state;
     findings_add(reported(1), FINDING_LOCALE_MISSING, "");
     lab_power_off(lab, 2);
     lab_run(lab, 6000);
@@ -407,9 +384,8 @@ static void test_a_replica_that_is_down_is_wrong_but_not_urgent(void **state)
     assert_false(findings_have_trait(&view.members[1].findings, FINDING_URGENT));
 }
 
-static void test_crashes_on_several_nodes_are_one_loop(void **state)
+TEST(test_crashes_on_several_nodes_are_one_loop)
 {
-    (void)state;
     clients(1)->crash_ms[0] = clients(2)->crash_ms[0] = lab->now_ms;
     expect(1, "", VERDICT_OK);
     clients(3)->crash_ms[0] = lab->now_ms;
@@ -418,9 +394,8 @@ static void test_crashes_on_several_nodes_are_one_loop(void **state)
     expect(1, "", VERDICT_OK);
 }
 
-static void test_another_c_library_and_a_missing_name_are_notes(void **state)
+TEST(test_another_c_library_and_a_missing_name_are_notes)
 {
-    (void)state;
     *around(1) = (struct ha_surroundings){.libc = "glibc 2.36", .tls_names = "a, b"};
     expect(2, "", VERDICT_OK); /* It is of an older version. */
     *around(2) = (struct ha_surroundings){.libc = "glibc 2.36", .tls_names = "c, b, a"};
@@ -431,9 +406,8 @@ static void test_another_c_library_and_a_missing_name_are_notes(void **state)
     assert_true(findings_find(&view.findings, FINDING_C_LIBRARIES_DIFFER, NULL));
 }
 
-static void test_another_c_library_comes_last_among_equals(void **state)
+TEST(test_another_c_library_comes_last_among_equals)
 {
-    (void)state;
     *around(1) = *around(3) = (struct ha_surroundings){.libc = "glibc 2.36"};
     expect(2, "", VERDICT_OK);
     assert_int_equal(view.forecast.successor, 2); /* An older version does not tell its library. */
@@ -445,9 +419,8 @@ static void test_another_c_library_comes_last_among_equals(void **state)
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_a_flaw_counts_more_than_another_c_library(void **state)
+TEST(test_a_flaw_counts_more_than_another_c_library)
 {
-    (void)state;
     *around(1) = *around(2) = (struct ha_surroundings){.libc = "glibc 2.36"};
     *around(3) = (struct ha_surroundings){.libc = "glibc 2.41"};
     findings_add(reported(2), FINDING_LOCALE_MISSING, "");
@@ -456,9 +429,8 @@ static void test_a_flaw_counts_more_than_another_c_library(void **state)
     assert_false(view.verdict.successor_is_flawed);
 }
 
-static void test_access_lines_are_not_compared_while_a_change_spreads(void **state)
+TEST(test_access_lines_are_not_compared_while_a_change_spreads)
 {
-    (void)state;
     *clients(1) = (struct pg_clients){.knows_access = true, .access_count = 1, .access_source = 5};
     *clients(2) = (struct pg_clients){.knows_access = true, .access_source = 3};
     clients(1)->access[0].crc = 8;
@@ -479,9 +451,8 @@ static void alter(uint64_t id, const char *zone, bool has_effect)
     altered_end(&list);
 }
 
-static void test_alter_system_is_named_only_where_it_makes_a_difference(void **state)
+TEST(test_alter_system_is_named_only_where_it_makes_a_difference)
 {
-    (void)state;
     alter(1, "CET", true);
     expect(1, "", VERDICT_OK); /* The replicas are of an older version. */
     alter(2, "CET", false);
@@ -514,52 +485,11 @@ static void alter_many(uint64_t id, const char *last)
     assert_false(text_overflowed(&list.text));
 }
 
-static void test_parameters_that_do_not_fit_are_compared_as_one(void **state)
+TEST(test_parameters_that_do_not_fit_are_compared_as_one)
 {
-    (void)state;
     alter_many(1, "4MB");
     alter_many(2, "4MB");
     expect(1, "", VERDICT_OK);
     alter_many(2, "8MB");
     expect(1, "more_parameters_differ", VERDICT_OK);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_replica_that_does_not_find_the_last_backup_is_named),
-        TEST(test_a_replica_without_the_second_repository_comes_last),
-        TEST(test_a_second_repository_that_was_away_is_not_called_another_one),
-        TEST(test_a_failed_restore_test_warns_until_a_later_one_passes_anywhere),
-        TEST(test_a_missing_or_other_vip_is_named),
-        TEST(test_another_site_and_a_replica_that_never_leads_need_no_vip),
-        TEST(test_a_flaw_decides_among_equals),
-        TEST(test_more_wal_counts_more_than_a_flaw),
-        TEST(test_connections_that_are_used_up_are_named),
-        TEST(test_a_closed_port_is_named_in_the_place_of_what_follows),
-        TEST(test_a_replica_whose_port_is_closed_comes_last),
-        TEST(test_commits_that_wait_for_a_paused_replica_name_it),
-        TEST(test_a_replica_without_a_library_of_the_settings_comes_last),
-        TEST(test_a_forgotten_slot_is_measured_by_its_disk),
-        TEST(test_access_lines_are_compared_but_for_those_of_members),
-        TEST(test_one_problem_does_not_erase_another),
-        TEST(test_an_outage_is_wrong_only_on_the_primary),
-        TEST(test_a_note_changes_no_verdict),
-        TEST(test_an_accepted_finding_is_a_note_and_still_ranks),
-        TEST(test_nobody_can_accept_that_nodes_are_down),
-        TEST(test_a_full_list_does_not_change_the_rank),
-        TEST(test_a_detail_stays_on_its_node),
-        TEST(test_a_replica_that_is_down_is_wrong_but_not_urgent),
-        TEST(test_crashes_on_several_nodes_are_one_loop),
-        TEST(test_another_c_library_and_a_missing_name_are_notes),
-        TEST(test_another_c_library_comes_last_among_equals),
-        TEST(test_a_flaw_counts_more_than_another_c_library),
-        TEST(test_access_lines_are_not_compared_while_a_change_spreads),
-        TEST(test_alter_system_is_named_only_where_it_makes_a_difference),
-        TEST(test_parameters_that_do_not_fit_are_compared_as_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -139,9 +139,8 @@ static void refuse(struct deadline_event event, enum guard_refusal want)
     assert_false(update.feed);
 }
 
-static void test_a_standby_runs_without_a_deadline(void **state)
+TEST(test_a_standby_runs_without_a_deadline)
 {
-    (void)state;
     begin_at(1000);
     accept(standby(1000));
     assert_int_equal(core.phase, GUARD_PHASE_STANDBY);
@@ -153,9 +152,8 @@ static void test_a_standby_runs_without_a_deadline(void **state)
     assert_int_equal(core.phase, GUARD_PHASE_STANDBY);
 }
 
-static void test_a_standby_starts_any_number_of_times(void **state)
+TEST(test_a_standby_starts_any_number_of_times)
 {
-    (void)state;
     begin_at(1000);
     for (uint64_t now_ms = 1000; now_ms < 1010; now_ms++) {
         accept(standby(now_ms));
@@ -165,9 +163,8 @@ static void test_a_standby_starts_any_number_of_times(void **state)
     }
 }
 
-static void test_a_writable_start_arms_timer_and_watchdog(void **state)
+TEST(test_a_writable_start_arms_timer_and_watchdog)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     assert_int_equal(core.phase, GUARD_PHASE_ARMED);
@@ -178,9 +175,8 @@ static void test_a_writable_start_arms_timer_and_watchdog(void **state)
     assert_true(update.feed);
 }
 
-static void test_without_renewal_it_fences_then_kills_then_the_timer_is_due(void **state)
+TEST(test_without_renewal_it_fences_then_kills_then_the_timer_is_due)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     tick(2699);
@@ -209,9 +205,8 @@ static void test_without_renewal_it_fences_then_kills_then_the_timer_is_due(void
     assert_false(update.watchdog);
 }
 
-static void test_a_renewal_moves_fence_and_timer(void **state)
+TEST(test_a_renewal_moves_fence_and_timer)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     accept(renew(2000, 5, 4000));
@@ -222,9 +217,8 @@ static void test_a_renewal_moves_fence_and_timer(void **state)
     assert_int_equal(core.phase, GUARD_PHASE_ARMED);
 }
 
-static void test_an_older_renewal_takes_nothing_back(void **state)
+TEST(test_an_older_renewal_takes_nothing_back)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     accept(renew(1500, 5, 2900));
@@ -232,9 +226,8 @@ static void test_an_older_renewal_takes_nothing_back(void **state)
     assert_int_equal(core.armed.fence_ms, 2700);
 }
 
-static void test_a_renewal_that_waited_past_the_fence_comes_too_late(void **state)
+TEST(test_a_renewal_that_waited_past_the_fence_comes_too_late)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     /* Nobody ticked: the guard was stopped, the renewal lay in the socket. */
@@ -247,9 +240,8 @@ static void test_a_renewal_that_waited_past_the_fence_comes_too_late(void **stat
     assert_true(update.kill);
 }
 
-static void test_renewals_are_refused_for_a_reason(void **state)
+TEST(test_renewals_are_refused_for_a_reason)
 {
-    (void)state;
     begin_at(1000);
     refuse(renew(1000, 0, 3000), GUARD_REFUSAL_EPOCH_ENDED);
     refuse(renew(1000, 4, 3000), GUARD_REFUSAL_NOT_ARMED);
@@ -282,9 +274,8 @@ static void test_renewals_are_refused_for_a_reason(void **state)
     refuse(renew(2700, 6, 5000), GUARD_REFUSAL_FENCED);
 }
 
-static void test_an_epoch_has_one_start(void **state)
+TEST(test_an_epoch_has_one_start)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     accept(gone(1000, true));
@@ -296,11 +287,10 @@ static void test_an_epoch_has_one_start(void **state)
     accept(promoted(1000, 6, 3000));
 }
 
-static void test_starts_are_refused_for_a_reason(void **state)
+TEST(test_starts_are_refused_for_a_reason)
 {
     struct deadline_event odd = standby(1000);
 
-    (void)state;
     begin_at(1000);
     odd.epoch = 1;
     refuse(odd, GUARD_REFUSAL_EPOCH_UNWANTED);
@@ -319,9 +309,8 @@ static void test_starts_are_refused_for_a_reason(void **state)
     accept(standby(1002));
 }
 
-static void test_a_promotion_arms_before_it_happens(void **state)
+TEST(test_a_promotion_arms_before_it_happens)
 {
-    (void)state;
     begin_at(1000);
     refuse(promoted(1000, 5, 3000), GUARD_REFUSAL_NOT_RUNNING);
     accept(standby(1000));
@@ -337,9 +326,8 @@ static void test_a_promotion_arms_before_it_happens(void **state)
     assert_int_equal(core.armed.end_ms, 3500);
 }
 
-static void test_the_next_epoch_takes_over_a_running_primary(void **state)
+TEST(test_the_next_epoch_takes_over_a_running_primary)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     refuse(promoted(1000, 4, 3000), GUARD_REFUSAL_EPOCH_LOW);
@@ -355,12 +343,11 @@ static void test_the_next_epoch_takes_over_a_running_primary(void **state)
     refuse(promoted(3700, 7, 9000), GUARD_REFUSAL_ENDING);
 }
 
-static void test_stops_send_their_signal(void **state)
+TEST(test_stops_send_their_signal)
 {
     static const enum guard_stop_mode modes[] = {
         GUARD_STOP_SMART, GUARD_STOP_FAST, GUARD_STOP_IMMEDIATE};
 
-    (void)state;
     begin_at(1000);
     for (size_t i = 0; i < ARRAY_SIZE(modes); i++) {
         refuse(stop(1000, modes[i]), GUARD_REFUSAL_NOT_RUNNING);
@@ -386,9 +373,8 @@ static void test_stops_send_their_signal(void **state)
     refuse(stop(2800, GUARD_STOP_FAST), GUARD_REFUSAL_ENDING);
 }
 
-static void test_a_killed_postmaster_takes_its_backends_at_once(void **state)
+TEST(test_a_killed_postmaster_takes_its_backends_at_once)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     accept(gone(1500, true));
@@ -397,9 +383,8 @@ static void test_a_killed_postmaster_takes_its_backends_at_once(void **state)
     assert_true(update.watchdog); /* Until nothing is left. */
 }
 
-static void test_after_an_orderly_end_what_is_left_has_a_moment(void **state)
+TEST(test_after_an_orderly_end_what_is_left_has_a_moment)
 {
-    (void)state;
     begin_at(1000);
     accept(standby(1000));
     accept(gone(1500, false));
@@ -411,9 +396,8 @@ static void test_after_an_orderly_end_what_is_left_has_a_moment(void **state)
     assert_true(update.kill);
 }
 
-static void test_the_moment_ends_with_the_lease(void **state)
+TEST(test_the_moment_ends_with_the_lease)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     accept(gone(2650, false));
@@ -423,9 +407,8 @@ static void test_the_moment_ends_with_the_lease(void **state)
     assert_int_equal(core.fenced_epoch, 5);
 }
 
-static void test_a_guard_that_has_killed_all_lives_on_past_the_end(void **state)
+TEST(test_a_guard_that_has_killed_all_lives_on_past_the_end)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     tick(2960);
@@ -441,9 +424,8 @@ static void test_a_guard_that_has_killed_all_lives_on_past_the_end(void **state)
     refuse(renew(3400, 5, 9000), GUARD_REFUSAL_FENCED);
 }
 
-static void test_a_count_before_the_killing_keeps_no_guard_alive(void **state)
+TEST(test_a_count_before_the_killing_keeps_no_guard_alive)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     accept(tree(1500, 1, true));
@@ -451,9 +433,8 @@ static void test_a_count_before_the_killing_keeps_no_guard_alive(void **state)
     assert_int_equal(core.phase, GUARD_PHASE_ARMED);
 }
 
-static void test_a_slow_sweep_begins_earlier(void **state)
+TEST(test_a_slow_sweep_begins_earlier)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     tick(2700);
@@ -467,9 +448,8 @@ static void test_a_slow_sweep_begins_earlier(void **state)
     assert_true(update.kill);
 }
 
-static void test_a_slow_sweep_is_not_repeated_before_it_was_looked_at(void **state)
+TEST(test_a_slow_sweep_is_not_repeated_before_it_was_looked_at)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     tick(2700);
@@ -491,9 +471,8 @@ static void test_a_slow_sweep_is_not_repeated_before_it_was_looked_at(void **sta
     assert_true(update.kill);
 }
 
-static void test_a_margin_above_the_budget_kills_when_the_fence_begins(void **state)
+TEST(test_a_margin_above_the_budget_kills_when_the_fence_begins)
 {
-    (void)state;
     begin_at(1000);
     deadline_set_kill_margin(&core, 5000);
     accept(start(1000, 5, 3000));
@@ -503,9 +482,8 @@ static void test_a_margin_above_the_budget_kills_when_the_fence_begins(void **st
     assert_true(update.kill);
 }
 
-static void test_an_adopted_server_is_a_standby_until_it_is_armed(void **state)
+TEST(test_an_adopted_server_is_a_standby_until_it_is_armed)
 {
-    (void)state;
     begin_at(1000);
     accept(simple(DEADLINE_EVENT_ADOPT, 1000));
     assert_int_equal(core.phase, GUARD_PHASE_STANDBY);
@@ -520,9 +498,8 @@ static void test_an_adopted_server_is_a_standby_until_it_is_armed(void **state)
     assert_false(core.adopted);
 }
 
-static void test_it_leaves_only_when_nothing_is_left(void **state)
+TEST(test_it_leaves_only_when_nothing_is_left)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     refuse(simple(DEADLINE_EVENT_SHUTDOWN, 1000), GUARD_REFUSAL_TREE_LEFT);
@@ -550,9 +527,8 @@ static void test_it_leaves_only_when_nothing_is_left(void **state)
     assert_true(update.exit);
 }
 
-static void test_in_a_pause_a_primary_runs_without_a_deadline(void **state)
+TEST(test_in_a_pause_a_primary_runs_without_a_deadline)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     accept(set_free(1100, 5, 70));
@@ -575,9 +551,8 @@ static void test_in_a_pause_a_primary_runs_without_a_deadline(void **state)
 }
 
 /* What was said of this pause may be on its way to the leader. */
-static void test_a_guard_is_free_only_once_for_each_pause(void **state)
+TEST(test_a_guard_is_free_only_once_for_each_pause)
 {
-    (void)state;
     begin_at(1000);
     accept(start(1000, 5, 3000));
     accept(set_free(1100, 5, 70));
@@ -603,9 +578,8 @@ static void test_a_guard_is_free_only_once_for_each_pause(void **state)
 
 /* Its node may have said that nothing is left, before a power cut that the guard knows nothing of.
  */
-static void test_a_guard_leaves_nothing_to_users_that_had_ended_before(void **state)
+TEST(test_a_guard_leaves_nothing_to_users_that_had_ended_before)
 {
-    (void)state;
     begin_at(1000);
     refuse(set_free(1000, 5, 70), GUARD_REFUSAL_ENDED_BEFORE);
     accept(simple(DEADLINE_EVENT_ADOPT, 1000)); /* Somebody has started it. */
@@ -775,22 +749,20 @@ static void explore(
     }
 }
 
-static void test_no_sequence_of_events_breaks_a_rule(void **state)
+TEST(test_no_sequence_of_events_breaks_a_rule)
 {
     const struct oracle books = {0};
     struct deadline from;
     uint64_t steps = 0;
 
-    (void)state;
     deadline_init(&from, 1000, MARGIN_MS);
     explore(&from, &books, 4, &steps);
     assert_int_equal(steps, CHOICES * (1 + CHOICES * (1 + CHOICES * (1 + CHOICES))));
 }
 
 /* The machine was paused, and its daemon is gone or wakes later. */
-static void test_a_wall_clock_that_jumps_ahead_shortens_the_lease(void **state)
+TEST(test_a_wall_clock_that_jumps_ahead_shortens_the_lease)
 {
-    (void)state;
     begin_at(1000);
     accept_with_clocks(start(1000, 1, 3000), 0);
     assert_true(update.wake_ms <= 1200); /* It looks by itself, too. */
@@ -801,11 +773,10 @@ static void test_a_wall_clock_that_jumps_ahead_shortens_the_lease(void **state)
     assert_int_equal(core.armed.end_ms, 1200 + 2000 / 3 + 300); /* No less time to kill. */
 }
 
-static void test_a_clock_that_somebody_corrects_costs_nothing(void **state)
+TEST(test_a_clock_that_somebody_corrects_costs_nothing)
 {
     static const int64_t jumps[] = {5000, -5000, 99, 199};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(jumps); i++) {
         begin_at(1000);
         accept_with_clocks(start(1000, 1, 3000), 0);
@@ -816,41 +787,4 @@ static void test_a_clock_that_somebody_corrects_costs_nothing(void **state)
         accept_with_clocks(simple(DEADLINE_EVENT_TICK, 2800), jumps[i]);
         assert_int_equal(core.phase, GUARD_PHASE_ARMED);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_wall_clock_that_jumps_ahead_shortens_the_lease),
-        cmocka_unit_test(test_a_clock_that_somebody_corrects_costs_nothing),
-        cmocka_unit_test(test_a_standby_runs_without_a_deadline),
-        cmocka_unit_test(test_a_standby_starts_any_number_of_times),
-        cmocka_unit_test(test_a_writable_start_arms_timer_and_watchdog),
-        cmocka_unit_test(test_without_renewal_it_fences_then_kills_then_the_timer_is_due),
-        cmocka_unit_test(test_a_renewal_moves_fence_and_timer),
-        cmocka_unit_test(test_an_older_renewal_takes_nothing_back),
-        cmocka_unit_test(test_a_renewal_that_waited_past_the_fence_comes_too_late),
-        cmocka_unit_test(test_renewals_are_refused_for_a_reason),
-        cmocka_unit_test(test_an_epoch_has_one_start),
-        cmocka_unit_test(test_starts_are_refused_for_a_reason),
-        cmocka_unit_test(test_a_promotion_arms_before_it_happens),
-        cmocka_unit_test(test_the_next_epoch_takes_over_a_running_primary),
-        cmocka_unit_test(test_stops_send_their_signal),
-        cmocka_unit_test(test_a_killed_postmaster_takes_its_backends_at_once),
-        cmocka_unit_test(test_after_an_orderly_end_what_is_left_has_a_moment),
-        cmocka_unit_test(test_the_moment_ends_with_the_lease),
-        cmocka_unit_test(test_a_guard_that_has_killed_all_lives_on_past_the_end),
-        cmocka_unit_test(test_a_count_before_the_killing_keeps_no_guard_alive),
-        cmocka_unit_test(test_a_slow_sweep_begins_earlier),
-        cmocka_unit_test(test_a_slow_sweep_is_not_repeated_before_it_was_looked_at),
-        cmocka_unit_test(test_a_margin_above_the_budget_kills_when_the_fence_begins),
-        cmocka_unit_test(test_an_adopted_server_is_a_standby_until_it_is_armed),
-        cmocka_unit_test(test_it_leaves_only_when_nothing_is_left),
-        cmocka_unit_test(test_in_a_pause_a_primary_runs_without_a_deadline),
-        cmocka_unit_test(test_a_guard_is_free_only_once_for_each_pause),
-        cmocka_unit_test(test_a_guard_leaves_nothing_to_users_that_had_ended_before),
-        cmocka_unit_test(test_no_sequence_of_events_breaks_a_rule),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

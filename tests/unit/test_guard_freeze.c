@@ -80,17 +80,15 @@ static void assert_killed_while_frozen(void)
     assert_int_equal(core.fenced_epoch, EPOCH);
 }
 
-static void test_a_hold_changes_nothing_while_the_server_runs(void **state)
+TEST(test_a_hold_changes_nothing_while_the_server_runs)
 {
-    (void)state;
     begin_with_hold();
     assert_false(update.feed || update.freeze);
     assert_int_equal(update.timer_ms, 2000 + BUDGET_MS);
 }
 
-static void test_the_fence_freezes_and_the_rings_go_by_the_hold(void **state)
+TEST(test_the_fence_freezes_and_the_rings_go_by_the_hold)
 {
-    (void)state;
     begin_frozen();
     assert_false(update.signal || update.kill || core.freeze.by_clock);
     assert_true(update.feed && update.watchdog);
@@ -107,9 +105,8 @@ static void test_the_fence_freezes_and_the_rings_go_by_the_hold(void **state)
     assert_killed_while_frozen();
 }
 
-static void test_without_a_usable_hold_the_fence_stops_the_server(void **state)
+TEST(test_without_a_usable_hold_the_fence_stops_the_server)
 {
-    (void)state;
     begin_with_hold();
     deadline_set_freezer(&core, false);
     tick(2000);
@@ -136,9 +133,8 @@ static void test_without_a_usable_hold_the_fence_stops_the_server(void **state)
     assert_stopped_as_without_hold();
 }
 
-static void test_a_hold_is_for_one_epoch_and_within_the_limit(void **state)
+TEST(test_a_hold_is_for_one_epoch_and_within_the_limit)
 {
-    (void)state;
     begin_with_hold();
     deadline_set_limit(&core, 3000);
     assert_int_equal(
@@ -150,9 +146,8 @@ static void test_a_hold_is_for_one_epoch_and_within_the_limit(void **state)
     assert_stopped_as_without_hold();
 }
 
-static void test_a_thaw_sets_the_rings_for_its_lease(void **state)
+TEST(test_a_thaw_sets_the_rings_for_its_lease)
 {
-    (void)state;
     for (uint64_t epoch = EPOCH; epoch <= EPOCH + 1; epoch++) {
         begin_frozen();
         accept(2500, thaw(epoch, 1, 3000));
@@ -164,7 +159,7 @@ static void test_a_thaw_sets_the_rings_for_its_lease(void **state)
     }
 }
 
-static void test_nothing_but_a_thaw_under_a_lease_lets_it_run(void **state)
+TEST(test_nothing_but_a_thaw_under_a_lease_lets_it_run)
 {
     const struct deadline_event others[] = {
         until(DEADLINE_EVENT_RENEW, EPOCH, 4000),
@@ -176,7 +171,6 @@ static void test_nothing_but_a_thaw_under_a_lease_lets_it_run(void **state)
         thaw(EPOCH, 1, 2100),
     };
 
-    (void)state;
     begin_frozen();
     for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
         (void)step(2100, others[i]);
@@ -189,7 +183,7 @@ static void test_nothing_but_a_thaw_under_a_lease_lets_it_run(void **state)
     assert_killed_while_frozen();
 }
 
-static void test_every_other_end_is_a_kill_and_only_an_empty_cgroup_is_thawed(void **state)
+TEST(test_every_other_end_is_a_kill_and_only_an_empty_cgroup_is_thawed)
 {
     const struct deadline_event ends[] = {
         {.kind = DEADLINE_EVENT_STOP,   .stop_mode = GUARD_STOP_SMART},
@@ -201,7 +195,6 @@ static void test_every_other_end_is_a_kill_and_only_an_empty_cgroup_is_thawed(vo
         until(DEADLINE_EVENT_HOLD, EPOCH, 0),
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
         begin_frozen();
         accept(2600, ends[i]);
@@ -215,18 +208,16 @@ static void test_every_other_end_is_a_kill_and_only_an_empty_cgroup_is_thawed(vo
     }
 }
 
-static void test_a_server_that_cannot_be_thawed_is_killed(void **state)
+TEST(test_a_server_that_cannot_be_thawed_is_killed)
 {
-    (void)state;
     begin_frozen();
     accept(2500, thaw(EPOCH, 1, 4000));
     accept(2500, (struct deadline_event){.kind = DEADLINE_EVENT_FREEZER_FAILED});
     assert_killed_while_frozen();
 }
 
-static void test_each_jump_of_the_clock_is_a_freeze_of_its_own(void **state)
+TEST(test_each_jump_of_the_clock_is_a_freeze_of_its_own)
 {
-    (void)state;
     begin_with_hold();
     wall_ahead_ms += 5000;
     accept(1600, until(DEADLINE_EVENT_RENEW, EPOCH, 3400)); /* It waited in the socket. */
@@ -239,21 +230,4 @@ static void test_each_jump_of_the_clock_is_a_freeze_of_its_own(void **state)
     assert_int_equal(core.freeze.since_ms, 1600);
     accept(1800, thaw(EPOCH, 2, 3400));
     assert_true(update.thaw);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_hold_changes_nothing_while_the_server_runs),
-        cmocka_unit_test(test_the_fence_freezes_and_the_rings_go_by_the_hold),
-        cmocka_unit_test(test_without_a_usable_hold_the_fence_stops_the_server),
-        cmocka_unit_test(test_a_hold_is_for_one_epoch_and_within_the_limit),
-        cmocka_unit_test(test_a_thaw_sets_the_rings_for_its_lease),
-        cmocka_unit_test(test_nothing_but_a_thaw_under_a_lease_lets_it_run),
-        cmocka_unit_test(test_every_other_end_is_a_kill_and_only_an_empty_cgroup_is_thawed),
-        cmocka_unit_test(test_a_server_that_cannot_be_thawed_is_killed),
-        cmocka_unit_test(test_each_jump_of_the_clock_is_a_freeze_of_its_own),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,15 +10,15 @@
 
 static struct lab *lab;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 2000);
     assert_int_equal(lab_primary(lab), 1); /* And it leads. */
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static void assert_reply(uint64_t at, uint64_t id, uint32_t code, const char *text)
 {
@@ -59,9 +59,8 @@ static void ask(uint64_t at, struct command command)
     lab_ask(lab, at, &command);
 }
 
-static void test_a_follower_carries_what_it_is_asked_to_the_leader(void **state)
+TEST(test_a_follower_carries_what_it_is_asked_to_the_leader)
 {
-    (void)state;
     ask(3, configuration("{\"ttl\":2,\"loop_wait\":5}", 1, 7));
     assert_null(lab_reply(lab, 3, 7)); /* Not before it is decided. */
     lab_run(lab, 100);
@@ -69,11 +68,10 @@ static void test_a_follower_carries_what_it_is_asked_to_the_leader(void **state)
     assert_string_equal(lab_cluster(lab)->config, "{\"ttl\":2,\"loop_wait\":5}");
 }
 
-static void test_the_text_asked_for_is_kept_while_it_waits(void **state)
+TEST(test_the_text_asked_for_is_kept_while_it_waits)
 {
     char text[] = "{\"ttl\":2}";
 
-    (void)state;
     lab_node(lab, 3)->cut = true;
     ask(3, configuration(text, 1, 7));
     text[2] = '?';
@@ -84,9 +82,8 @@ static void test_the_text_asked_for_is_kept_while_it_waits(void **state)
     assert_string_equal(lab_cluster(lab)->config, "{\"ttl\":2}");
 }
 
-static void test_of_two_changes_of_one_version_the_second_is_told(void **state)
+TEST(test_of_two_changes_of_one_version_the_second_is_told)
 {
-    (void)state;
     ask(2, configuration("{\"a\":1}", 1, 7));
     ask(3, configuration("{\"b\":1}", 1, 8));
     lab_run(lab, 1000);
@@ -94,9 +91,8 @@ static void test_of_two_changes_of_one_version_the_second_is_told(void **state)
     assert_reply(3, 8, 409, "the configuration was changed meanwhile");
 }
 
-static void test_an_ask_is_decided_once_however_often_it_is_sent(void **state)
+TEST(test_an_ask_is_decided_once_however_often_it_is_sent)
 {
-    (void)state;
     lab_node(lab, 3)->deaf = true; /* It sends, and sends again. */
     ask(3, configuration("{\"a\":1}", 1, 7));
     lab_run(lab, 2000);
@@ -107,9 +103,8 @@ static void test_an_ask_is_decided_once_however_often_it_is_sent(void **state)
     assert_reply(3, 7, 200, "configuration changed");
 }
 
-static void test_a_switchover_from_somebody_else_is_refused(void **state)
+TEST(test_a_switchover_from_somebody_else_is_refused)
 {
-    (void)state;
     ask(3, switchover(2, 3, 7, 0));
     ask(1, switchover(2, 3, 8, 0));
     lab_run(lab, 100);
@@ -118,9 +113,8 @@ static void test_a_switchover_from_somebody_else_is_refused(void **state)
     assert_int_equal(lab_count(lab, COMMAND_REQUEST_SET), 0);
 }
 
-static void test_only_one_request_is_under_way_at_a_time(void **state)
+TEST(test_only_one_request_is_under_way_at_a_time)
 {
-    (void)state;
     lab_node(lab, 1)->pg.hangs = true; /* It is never stopped. */
     ask(1, switchover(1, 2, 7, 0));
     lab_run(lab, 100);
@@ -130,9 +124,8 @@ static void test_only_one_request_is_under_way_at_a_time(void **state)
     assert_reply(2, 8, 412, "another switchover or failover is pending");
 }
 
-static void test_a_request_replaces_one_that_waits_for_its_hour(void **state)
+TEST(test_a_request_replaces_one_that_waits_for_its_hour)
 {
-    (void)state;
     ask(1, switchover(1, 2, 7, lab->now_ms + HOUR_MS));
     lab_run(lab, 100);
     assert_reply(1, 7, 202, "Switchover scheduled");
@@ -145,13 +138,12 @@ static void test_a_request_replaces_one_that_waits_for_its_hour(void **state)
 }
 
 /* The follower has not applied yet what was decided; the new primary is not whom it named. */
-static void test_a_request_that_is_done_is_not_refused(void **state)
+TEST(test_a_request_that_is_done_is_not_refused)
 {
     const struct command done = switchover(1, 2, 7, 0);
     struct ha_message message = {.kind = HA_MESSAGE_FORWARD, .from = 3, .forward_id = 7};
     struct lab_node *leader;
 
-    (void)state;
     ask(1, done);
     lab_run(lab, 3000);
     assert_int_equal(lab_primary(lab), 2);
@@ -167,7 +159,7 @@ static void test_a_request_that_is_done_is_not_refused(void **state)
     }
 }
 
-static void test_a_scheduled_switchover_can_be_taken_back(void **state)
+TEST(test_a_scheduled_switchover_can_be_taken_back)
 {
     struct command clear = {
         .kind = COMMAND_REQUEST_CLEAR,
@@ -175,7 +167,6 @@ static void test_a_scheduled_switchover_can_be_taken_back(void **state)
         .outcome = {.id = 7, .code = 503, .text = "scheduled switchover deleted"},
     };
 
-    (void)state;
     ask(1, switchover(1, 2, 7, lab->now_ms + HOUR_MS));
     lab_run(lab, 100);
     clear.request = lab_cluster(lab)->request;
@@ -185,11 +176,10 @@ static void test_a_scheduled_switchover_can_be_taken_back(void **state)
     assert_int_equal(lab_cluster(lab)->request.kind, CLUSTER_REQUEST_NONE);
 }
 
-static void test_the_primary_is_not_removed(void **state)
+TEST(test_the_primary_is_not_removed)
 {
     const struct command remove = {.kind = COMMAND_MEMBER_REMOVE, .node = 1, .id = 7};
 
-    (void)state;
     ask(2, remove);
     lab_run(lab, 100);
     assert_reply(
@@ -198,9 +188,8 @@ static void test_the_primary_is_not_removed(void **state)
         "switchover`");
 }
 
-static void test_the_only_replica_of_a_strict_cluster_is_not_removed_while_it_streams(void **state)
+TEST(test_the_only_replica_of_a_strict_cluster_is_not_removed_while_it_streams)
 {
-    (void)state;
     lab = lab_new(2);
     lab->dynamic.sync_mode = HA_SYNC_ON;
     lab->dynamic.sync_strict = true;
@@ -213,12 +202,11 @@ static void test_the_only_replica_of_a_strict_cluster_is_not_removed_while_it_st
     assert_non_null(strstr(lab_reply(lab, 2, 7)->text, "all commits would block"));
 }
 
-static void test_a_member_is_first_taken_out_of_raft(void **state)
+TEST(test_a_member_is_first_taken_out_of_raft)
 {
     const struct command remove = {.kind = COMMAND_MEMBER_REMOVE, .node = 3, .id = 7};
     struct lab_node *leader = lab_node(lab, 1);
 
-    (void)state;
     lab_ask(lab, 1, &remove);
     assert_int_equal(leader->update.remove_member, 3);
     assert_int_equal(lab_count(lab, COMMAND_MEMBER_REMOVE), 0);
@@ -226,12 +214,11 @@ static void test_a_member_is_first_taken_out_of_raft(void **state)
 }
 
 /* The first and the lost one could never decide this, nor take it back. */
-static void test_a_member_stays_if_the_others_are_no_majority_without_it(void **state)
+TEST(test_a_member_stays_if_the_others_are_no_majority_without_it)
 {
     const struct command remove = {.kind = COMMAND_MEMBER_REMOVE, .node = 2, .id = 7};
     const struct command remove_lost = {.kind = COMMAND_MEMBER_REMOVE, .node = 3, .id = 8};
 
-    (void)state;
     lab_power_off(lab, 3);
     lab_run(lab, 3000);
     lab_ask(lab, 1, &remove);
@@ -244,11 +231,10 @@ static void test_a_member_stays_if_the_others_are_no_majority_without_it(void **
     assert_int_equal(lab_node(lab, 1)->update.remove_member, 3);
 }
 
-static void test_a_removal_does_not_wait_for_a_primary_that_nobody_can_be(void **state)
+TEST(test_a_removal_does_not_wait_for_a_primary_that_nobody_can_be)
 {
     const struct command remove = {.kind = COMMAND_MEMBER_REMOVE, .node = 3, .id = 7};
 
-    (void)state;
     lab_node(lab, 2)->settings.nofailover = lab_node(lab, 3)->settings.nofailover = true;
     for (uint64_t id = 2; id <= 3; id++) {
         lab_daemon_dies(lab, id);
@@ -265,12 +251,11 @@ static void test_a_removal_does_not_wait_for_a_primary_that_nobody_can_be(void *
 }
 
 /* It was taken in, and its machine was lost before it said its name. */
-static void test_a_member_without_a_name_can_be_removed(void **state)
+TEST(test_a_member_without_a_name_can_be_removed)
 {
     static struct ha_view view;
     struct command remove = {.kind = COMMAND_MEMBER_REMOVE, .id = 7};
 
-    (void)state;
     lab = lab_new(4);
     lab_node(lab, 4)->is_learner = true;
     lab_daemon_dies(lab, 4);
@@ -295,12 +280,11 @@ static bool second_node_is_granted(const struct lab *any)
 }
 
 /* The lease before may run on in the membership that would be changed. */
-static void test_a_grantee_removes_nobody_before_it_serves(void **state)
+TEST(test_a_grantee_removes_nobody_before_it_serves)
 {
     struct command remove = {.kind = COMMAND_MEMBER_REMOVE, .node = 1, .id = 7};
     struct lab_node *grantee = lab_node(lab, 2);
 
-    (void)state;
     lab_power_off(lab, 1);
     lab_until(lab, second_node_is_granted, 5000);
     assert_int_equal(lab->leader, 2);
@@ -340,20 +324,18 @@ static bool may_remove_member(uint64_t second, uint64_t third)
 
 /* Nodes 1, 2 and 3 have answered the primary. After another change, voters that never answered it
  * could be a majority. */
-static void test_a_second_change_waits_until_the_first_membership_has_given_a_lease(void **state)
+TEST(test_a_second_change_waits_until_the_first_membership_has_given_a_lease)
 {
-    (void)state;
     assert_false(may_remove_member(4, 5));
     assert_true(may_remove_member(2, 5));
 }
 
 /* The daemon before may have told the guard of a lease with the longer ttl, and nobody here knows
  * which voters gave it. */
-static void test_while_ttl_changes_a_restarted_primary_removes_nobody(void **state)
+TEST(test_while_ttl_changes_a_restarted_primary_removes_nobody)
 {
     struct command remove = {.kind = COMMAND_MEMBER_REMOVE, .node = 3, .id = 8};
 
-    (void)state;
     lab->dynamic.ttl_ms = 1000;
     ask(1, configuration("{\"ttl\":1}", 1, 7));
     lab_run(lab, 200);
@@ -386,11 +368,10 @@ static bool another_serves(const struct lab *any)
     return lab_primary(any) > 1;
 }
 
-static void test_a_raised_ttl_at_most_doubles_in_each_step(void **state)
+TEST(test_a_raised_ttl_at_most_doubles_in_each_step)
 {
     static const uint64_t steps_ms[] = {4000, 8000, 9000};
 
-    (void)state;
     lab->dynamic.ttl_ms = 9000;
     ask(1, configuration("{\"ttl\":9}", 1, 7));
     for (size_t i = 0; i < ARRAY_SIZE(steps_ms); i++) {
@@ -401,9 +382,8 @@ static void test_a_raised_ttl_at_most_doubles_in_each_step(void **state)
     lab_until(lab, ttl_is_as_wanted, 2000);
 }
 
-static void test_a_mistaken_ttl_delays_a_failover_about_as_long_as_it_stood(void **state)
+TEST(test_a_mistaken_ttl_delays_a_failover_about_as_long_as_it_stood)
 {
-    (void)state;
     lab->dynamic.ttl_ms = 2000000;
     ask(1, configuration("{\"ttl\":2000}", 1, 7));
     lab_run(lab, 5000);
@@ -415,9 +395,8 @@ static void test_a_mistaken_ttl_delays_a_failover_about_as_long_as_it_stood(void
     lab_until(lab, ttl_is_as_wanted, 20000);
 }
 
-static void test_a_change_of_primary_ends_the_wait_for_one_step_of_ttl(void **state)
+TEST(test_a_change_of_primary_ends_the_wait_for_one_step_of_ttl)
 {
-    (void)state;
     lab->dynamic.ttl_ms = 2000000;
     ask(1, configuration("{\"ttl\":2000}", 1, 7));
     lab_run(lab, 14000);
@@ -429,9 +408,8 @@ static void test_a_change_of_primary_ends_the_wait_for_one_step_of_ttl(void **st
     assert_int_equal(cluster_ttl_max(lab_cluster(lab)), 32000);
 }
 
-static void test_the_first_ttl_of_a_cluster_takes_no_steps(void **state)
+TEST_WITH(test_the_first_ttl_of_a_cluster_takes_no_steps, NULL, NULL)
 {
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.ttl_ms = 60000;
     lab_until(lab, lab_all_is_well, 10000);
@@ -439,12 +417,11 @@ static void test_the_first_ttl_of_a_cluster_takes_no_steps(void **state)
     assert_int_equal(lab_count(lab, COMMAND_TTL_BESIDE), 1);
 }
 
-static void test_what_may_not_be_asked_for_is_refused(void **state)
+TEST(test_what_may_not_be_asked_for_is_refused)
 {
     const struct command grant = {.kind = COMMAND_GRANT, .node = 3, .id = 7};
     const struct command newer = {.kind = COMMAND_NONE, .id = 8};
 
-    (void)state;
     lab_ask(lab, 1, &grant);
     assert_reply(1, 7, 412, "this is an internal command, which only the Raft leader may issue");
     lab_ask(lab, 1, &newer);
@@ -452,9 +429,8 @@ static void test_what_may_not_be_asked_for_is_refused(void **state)
         1, 8, 412, "the leader runs an older version, which does not support this request");
 }
 
-static void test_without_a_leader_the_one_who_asks_is_told_in_the_end(void **state)
+TEST(test_without_a_leader_the_one_who_asks_is_told_in_the_end)
 {
-    (void)state;
     lab->log_stalled = true;
     ask(2, configuration("{\"a\":1}", 1, 7));
     lab_run(lab, 19000);
@@ -470,9 +446,8 @@ static void test_without_a_leader_the_one_who_asks_is_told_in_the_end(void **sta
     "no majority of the voters is connected; start the nodes that are down, or fix the network" \
     "; if they are permanently lost, see `pgbatonctl recover --help`"
 
-static void test_without_a_majority_the_one_who_asks_is_told_so(void **state)
+TEST(test_without_a_majority_the_one_who_asks_is_told_so)
 {
-    (void)state;
     lab_switchover(lab, 2, 1, 2, 7); /* The leader may have heard of it. */
     lab_power_off(lab, 1);
     lab_power_off(lab, 3);
@@ -484,9 +459,8 @@ static void test_without_a_majority_the_one_who_asks_is_told_so(void **state)
     assert_reply(2, 8, 503, "nothing was changed: " NO_MAJORITY);
 }
 
-static void test_too_many_asks_at_a_time_are_turned_away(void **state)
+TEST(test_too_many_asks_at_a_time_are_turned_away)
 {
-    (void)state;
     lab->log_stalled = true;
     lab_run(lab, 100);
     for (uint64_t id = 1; id <= 5; id++) {
@@ -500,40 +474,4 @@ static void test_too_many_asks_at_a_time_are_turned_away(void **state)
     ask(2, configuration("{\"c\":1}", 1, 6));
     lab_run(lab, 1000);
     assert_reply(2, 6, 200, "configuration changed");
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_follower_carries_what_it_is_asked_to_the_leader),
-        TEST(test_the_text_asked_for_is_kept_while_it_waits),
-        TEST(test_of_two_changes_of_one_version_the_second_is_told),
-        TEST(test_an_ask_is_decided_once_however_often_it_is_sent),
-        TEST(test_a_switchover_from_somebody_else_is_refused),
-        TEST(test_only_one_request_is_under_way_at_a_time),
-        TEST(test_a_request_replaces_one_that_waits_for_its_hour),
-        TEST(test_a_request_that_is_done_is_not_refused),
-        TEST(test_a_scheduled_switchover_can_be_taken_back),
-        TEST(test_the_primary_is_not_removed),
-        TEST(test_the_only_replica_of_a_strict_cluster_is_not_removed_while_it_streams),
-        TEST(test_a_member_is_first_taken_out_of_raft),
-        TEST(test_a_member_without_a_name_can_be_removed),
-        TEST(test_a_member_stays_if_the_others_are_no_majority_without_it),
-        TEST(test_a_removal_does_not_wait_for_a_primary_that_nobody_can_be),
-        TEST(test_a_grantee_removes_nobody_before_it_serves),
-        TEST(test_a_second_change_waits_until_the_first_membership_has_given_a_lease),
-        TEST(test_while_ttl_changes_a_restarted_primary_removes_nobody),
-        TEST(test_a_raised_ttl_at_most_doubles_in_each_step),
-        TEST(test_a_mistaken_ttl_delays_a_failover_about_as_long_as_it_stood),
-        TEST(test_a_change_of_primary_ends_the_wait_for_one_step_of_ttl),
-        cmocka_unit_test(test_the_first_ttl_of_a_cluster_takes_no_steps),
-        TEST(test_what_may_not_be_asked_for_is_refused),
-        TEST(test_without_a_leader_the_one_who_asks_is_told_in_the_end),
-        TEST(test_without_a_majority_the_one_who_asks_is_told_so),
-        TEST(test_too_many_asks_at_a_time_are_turned_away),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,9 +14,8 @@
 
 static struct lab *lab;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.clone_without_primary = true;
     for (uint32_t i = 0; i < lab->node_count; i++) {
@@ -25,8 +24,9 @@ static int set_up(void **state)
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 2 * TTL_MS);
     assert_int_equal(lab_primary(lab), 1);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static void lose_data(uint64_t id)
 {
@@ -70,15 +70,13 @@ static uint32_t restore_count(void)
 }
 
 /* How much the backup lacks nobody knows, and nobody has said that it may be lost. */
-static void test_a_cluster_that_lost_all_data_goes_on_with_the_backup_that_an_operator_names(
-    void **state)
+TEST(test_a_cluster_that_lost_all_data_goes_on_with_the_backup_that_an_operator_names)
 {
     const struct command failover = {
         .kind = COMMAND_REQUEST_SET,
         .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = REQUEST_ID, .to = 2},
     };
 
-    (void)state;
     archive(1000);
     lose_all_data();
     lab_run(lab, 60000);
@@ -93,9 +91,8 @@ static void test_a_cluster_that_lost_all_data_goes_on_with_the_backup_that_an_op
 }
 
 /* A backup takes long, and a primary is there in a moment. */
-static void test_a_node_without_data_waits_for_a_change_of_primary(void **state)
+TEST(test_a_node_without_data_waits_for_a_change_of_primary)
 {
-    (void)state;
     archive(0);
     lab_power_off(lab, 3);
     lose_data(3);
@@ -107,9 +104,8 @@ static void test_a_node_without_data_waits_for_a_change_of_primary(void **state)
 }
 
 /* The old primary has all rows, and the restored node follows it. */
-static void test_a_restored_node_follows_the_primary_that_comes_back(void **state)
+TEST(test_a_restored_node_follows_the_primary_that_comes_back)
 {
-    (void)state;
     archive(5000000);
     for (uint64_t id = 1; id <= 3; id++) {
         lab_power_off(lab, id);
@@ -126,9 +122,8 @@ static void test_a_restored_node_follows_the_primary_that_comes_back(void **stat
     assert_int_equal(lab_node(lab, 2)->pg.clone_count, 1); /* At the beginning. */
 }
 
-static void test_without_such_a_method_nothing_is_restored(void **state)
+TEST(test_without_such_a_method_nothing_is_restored)
 {
-    (void)state;
     archive(0);
     for (uint32_t i = 0; i < lab->node_count; i++) {
         lab->nodes[i].settings.initial_dynamic.clone_without_primary = false;
@@ -137,18 +132,4 @@ static void test_without_such_a_method_nothing_is_restored(void **state)
     lose_all_data();
     lab_run(lab, 60000);
     assert_int_equal(restore_count(), 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_cluster_that_lost_all_data_goes_on_with_the_backup_that_an_operator_names),
-        TEST(test_a_node_without_data_waits_for_a_change_of_primary),
-        TEST(test_a_restored_node_follows_the_primary_that_comes_back),
-        TEST(test_without_such_a_method_nothing_is_restored),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

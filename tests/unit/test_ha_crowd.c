@@ -83,9 +83,8 @@ static void assert_commits_wait_for(uint64_t span_ms)
     }
 }
 
-static void test_many_logins_wait_until_a_replica_streams(void **state)
+TEST(test_many_logins_wait_until_a_replica_streams)
 {
-    (void)state;
     running(HA_SYNC_QUORUM);
     lab_node(lab, OLD)->many_logins_wait = true;
     switch_over_without_replicas();
@@ -96,9 +95,8 @@ static void test_many_logins_wait_until_a_replica_streams(void **state)
     assert_false(balancers_wait());
 }
 
-static void test_they_wait_for_a_second_at_most(void **state)
+TEST(test_they_wait_for_a_second_at_most)
 {
-    (void)state;
     running(HA_SYNC_QUORUM);
     lab_node(lab, OLD)->many_logins_wait = true;
     switch_over_without_replicas();
@@ -106,17 +104,15 @@ static void test_they_wait_for_a_second_at_most(void **state)
     assert_false(balancers_wait());
 }
 
-static void test_few_logins_go_on_at_once(void **state)
+TEST(test_few_logins_go_on_at_once)
 {
-    (void)state;
     running(HA_SYNC_QUORUM);
     switch_over_without_replicas();
     lab_until(lab, logins_go_on, 50);
 }
 
-static void test_in_an_asynchronous_cluster_many_go_on_at_once(void **state)
+TEST(test_in_an_asynchronous_cluster_many_go_on_at_once)
 {
-    (void)state;
     running(HA_SYNC_OFF);
     lab_node(lab, OLD)->many_logins_wait = true;
     switch_over_without_replicas();
@@ -124,9 +120,8 @@ static void test_in_an_asynchronous_cluster_many_go_on_at_once(void **state)
     lab_until(lab, logins_go_on, 50);
 }
 
-static void test_a_restarted_daemon_and_a_failover_hold_no_balancer_off(void **state)
+TEST(test_a_restarted_daemon_and_a_failover_hold_no_balancer_off)
 {
-    (void)state;
     running(HA_SYNC_QUORUM);
     switch_over_without_replicas();
     lab_run(lab, CROWD_WAIT_MS + 500);
@@ -143,9 +138,8 @@ static void test_a_restarted_daemon_and_a_failover_hold_no_balancer_off(void **s
     assert_false(balancers_wait());
 }
 
-static void test_a_replica_that_a_crowd_keeps_out_stays_synchronous(void **state)
+TEST(test_a_replica_that_a_crowd_keeps_out_stays_synchronous)
 {
-    (void)state;
     for (enum ha_sync_mode mode = HA_SYNC_ON; mode <= HA_SYNC_QUORUM; mode++) {
         running(mode);
         lab_node(lab, NEXT)->is_crowded = true;
@@ -156,26 +150,23 @@ static void test_a_replica_that_a_crowd_keeps_out_stays_synchronous(void **state
     }
 }
 
-static void test_it_stays_only_for_a_bounded_time(void **state)
+TEST(test_it_stays_only_for_a_bounded_time)
 {
-    (void)state;
     running(HA_SYNC_QUORUM);
     lab_node(lab, NEXT)->is_crowded = true;
     switch_over_without_replicas();
     lab_until(lab, commits_alone, CROWD_PATIENCE_MS + 500);
 }
 
-static void test_without_a_crowd_it_is_left_out_as_before(void **state)
+TEST(test_without_a_crowd_it_is_left_out_as_before)
 {
-    (void)state;
     running(HA_SYNC_QUORUM);
     switch_over_without_replicas();
     lab_until(lab, commits_alone, JOINED_MS);
 }
 
-static void test_a_replica_that_is_lost_does_not_stay(void **state)
+TEST(test_a_replica_that_is_lost_does_not_stay)
 {
-    (void)state;
     running(HA_SYNC_QUORUM);
     lab_node(lab, NEXT)->is_crowded = true;
     switch_over_without_replicas();
@@ -183,11 +174,10 @@ static void test_a_replica_that_is_lost_does_not_stay(void **state)
     lab_until(lab, commits_alone, JOINED_MS);
 }
 
-static void test_a_replica_that_streams_takes_its_place(void **state)
+TEST(test_a_replica_that_streams_takes_its_place)
 {
     const struct pg_sync *sync;
 
-    (void)state;
     running(HA_SYNC_ON);
     sync = &lab_node(lab, NEXT)->pg.sync;
     lab_node(lab, NEXT)->is_crowded = true;
@@ -196,22 +186,4 @@ static void test_a_replica_that_streams_takes_its_place(void **state)
     keep_out(OLD, false);
     assert_commits_wait_for(JOINED_MS);
     assert_int_equal(sync->standbys[0].node, OLD);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_many_logins_wait_until_a_replica_streams),
-        cmocka_unit_test(test_they_wait_for_a_second_at_most),
-        cmocka_unit_test(test_few_logins_go_on_at_once),
-        cmocka_unit_test(test_in_an_asynchronous_cluster_many_go_on_at_once),
-        cmocka_unit_test(test_a_restarted_daemon_and_a_failover_hold_no_balancer_off),
-        cmocka_unit_test(test_a_replica_that_a_crowd_keeps_out_stays_synchronous),
-        cmocka_unit_test(test_it_stays_only_for_a_bounded_time),
-        cmocka_unit_test(test_without_a_crowd_it_is_left_out_as_before),
-        cmocka_unit_test(test_a_replica_that_is_lost_does_not_stay),
-        cmocka_unit_test(test_a_replica_that_streams_takes_its_place),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -65,12 +65,11 @@ static void assert_refuses(bool is_failover, const char *words)
 
 /* --- Rule 42. --- */
 
-static void test_the_only_voter_decides_nothing_until_a_member_answers(void **state)
+TEST(test_the_only_voter_decides_nothing_until_a_member_answers)
 {
     static struct ha_view view;
     uint32_t entries;
 
-    (void)state;
     stop_one_by_one(3);
     entries = lab->log_count;
     lab_daemon_starts(lab, OLD);
@@ -95,9 +94,8 @@ static bool is_granted(const struct lab *any)
 }
 
 /* It needs no new entry, so only its own vote in the round holds it back. */
-static void test_the_only_voter_takes_no_lease_for_a_grant_from_before_its_boot(void **state)
+TEST(test_the_only_voter_takes_no_lease_for_a_grant_from_before_its_boot)
 {
-    (void)state;
     start(3, HA_SYNC_OFF);
     lab_stop(lab, "23");
     lab_postgres_dies(lab, OLD);
@@ -110,9 +108,8 @@ static void test_the_only_voter_takes_no_lease_for_a_grant_from_before_its_boot(
     }
 }
 
-static void test_an_emptied_store_and_a_member_that_hears_no_leader_do_not_answer(void **state)
+TEST(test_an_emptied_store_and_a_member_that_hears_no_leader_do_not_answer)
 {
-    (void)state;
     for (uint32_t is_deaf = 0; is_deaf < 2; is_deaf++) {
         start_replicas(3, 1000);
         lab_daemon_dies(lab, CANDIDATE);
@@ -125,9 +122,8 @@ static void test_an_emptied_store_and_a_member_that_hears_no_leader_do_not_answe
     }
 }
 
-static void test_a_new_daemon_need_not_ask_if_the_last_one_has_just_served(void **state)
+TEST(test_a_new_daemon_need_not_ask_if_the_last_one_has_just_served)
 {
-    (void)state;
     start(3, HA_SYNC_OFF);
     lab_stop(lab, "23");
     lab_daemon_dies(lab, OLD); /* PostgreSQL stays writable. */
@@ -142,9 +138,8 @@ static void test_a_new_daemon_need_not_ask_if_the_last_one_has_just_served(void 
 }
 
 /* Two voters of five, who both have run all the time, and neither of which can be the primary. */
-static void test_a_few_voters_take_in_no_emptied_store(void **state)
+TEST(test_a_few_voters_take_in_no_emptied_store)
 {
-    (void)state;
     start(5, HA_SYNC_OFF);
     for (uint64_t id = 1; id <= 5; id++) {
         lab_node(lab, id)->pg.facts.data = PG_DATA_EMPTY;
@@ -166,9 +161,8 @@ static void test_a_few_voters_take_in_no_emptied_store(void **state)
 }
 
 /* While they had no leader, an operator may have begun an era on one of the other three. */
-static void test_a_few_voters_ask_again_after_a_time_without_a_leader(void **state)
+TEST(test_a_few_voters_ask_again_after_a_time_without_a_leader)
 {
-    (void)state;
     start(5, HA_SYNC_OFF);
     for (uint64_t id = 3; id <= 5; id++) {
         lab_daemon_dies(lab, id);
@@ -183,11 +177,10 @@ static void test_a_few_voters_ask_again_after_a_time_without_a_leader(void **sta
 
 /* --- Who may begin an era. --- */
 
-static void test_a_failover_needs_a_majority_that_is_stuck_and_quiet(void **state)
+TEST(test_a_failover_needs_a_majority_that_is_stuck_and_quiet)
 {
     struct ha_era era;
 
-    (void)state;
     start(3, HA_SYNC_OFF);
     assert_refuses(true, "may still elect a leader");
     start_replicas(3, 2500);
@@ -204,9 +197,8 @@ static void test_a_failover_needs_a_majority_that_is_stuck_and_quiet(void **stat
     assert_refuses(true, "cannot reach a majority");
 }
 
-static void test_the_candidate_refuses_if_only_another_member_hears_the_primary(void **state)
+TEST(test_the_candidate_refuses_if_only_another_member_hears_the_primary)
 {
-    (void)state;
     start(5, HA_SYNC_OFF);
     lab_stop(lab, "345");
     lab_node(lab, OLD)->parted = 1U << CANDIDATE | 1U << 4;
@@ -219,9 +211,8 @@ static void test_the_candidate_refuses_if_only_another_member_hears_the_primary(
     assert_refuses(true, "in contact with that primary or a Raft leader");
 }
 
-static void test_an_election_gets_ten_seconds(void **state)
+TEST(test_an_election_gets_ten_seconds)
 {
-    (void)state;
     start(3, HA_SYNC_OFF);
     lab_power_off(lab, OLD);
     lab->log_stalled = true;
@@ -240,11 +231,10 @@ static void describe_recovery(struct command *command)
     ha_describe_era(ha_of(CANDIDATE), &era, command);
 }
 
-static void test_a_recovery_keeps_those_that_it_hears_and_names_the_lost_ones(void **state)
+TEST(test_a_recovery_keeps_those_that_it_hears_and_names_the_lost_ones)
 {
     struct command command;
 
-    (void)state;
     start_replicas(5, 4000);
     lab_daemon_dies(lab, 4);
     lab_daemon_dies(lab, 5);
@@ -294,9 +284,8 @@ static void assert_list_says(const char *words)
     }
 }
 
-static void test_a_later_epoch_needs_the_option_and_more_wal_of_a_replica_does_not(void **state)
+TEST(test_a_later_epoch_needs_the_option_and_more_wal_of_a_replica_does_not)
 {
-    (void)state;
     start_replicas(3, 4000);
     heard_of(KEPT)->position.lsn = heard_of(CANDIDATE)->position.lsn + 1;
     assert_false(discards(true) || discards(false));
@@ -319,9 +308,8 @@ static void test_a_later_epoch_needs_the_option_and_more_wal_of_a_replica_does_n
     assert_false(discards(true));
 }
 
-static void test_more_wal_on_the_primary_that_wrote_it_needs_the_option(void **state)
+TEST(test_more_wal_on_the_primary_that_wrote_it_needs_the_option)
 {
-    (void)state;
     start_replicas(3, 4000);
     ha_of(CANDIDATE)->cluster.last.node = KEPT;
     heard_of(KEPT)->position.lsn = heard_of(CANDIDATE)->position.lsn;
@@ -330,9 +318,8 @@ static void test_more_wal_on_the_primary_that_wrote_it_needs_the_option(void **s
     assert_true(discards(false));
 }
 
-static void test_list_names_the_newest_of_several_nodes_that_are_no_majority(void **state)
+TEST(test_list_names_the_newest_of_several_nodes_that_are_no_majority)
 {
-    (void)state;
     start(5, HA_SYNC_OFF);
     lab_power_off(lab, OLD);
     lab_power_off(lab, 4);
@@ -342,12 +329,11 @@ static void test_list_names_the_newest_of_several_nodes_that_are_no_majority(voi
     assert_list_says("`pgbatonctl recover` on \"n3\"");
 }
 
-static void test_a_retired_node_ends_only_an_era_that_has_never_served_by_itself(void **state)
+TEST(test_a_retired_node_ends_only_an_era_that_has_never_served_by_itself)
 {
     struct ha_raft *raft;
     struct ha_era era;
 
-    (void)state;
     start_replicas(3, 4000);
     raft = &ha_of(CANDIDATE)->raft;
     raft->retired = true;
@@ -363,11 +349,10 @@ static void test_a_retired_node_ends_only_an_era_that_has_never_served_by_itself
     assert_int_equal(era.after_epoch, heard_of(KEPT)->log_epoch);
 }
 
-static void test_a_member_of_an_era_with_older_data_needs_the_option(void **state)
+TEST(test_a_member_of_an_era_with_older_data_needs_the_option)
 {
     struct ha *ha;
 
-    (void)state;
     start_replicas(3, 4000);
     ha = ha_of(CANDIDATE);
     ha->log.tail[ha->log.tail_count++] =
@@ -375,9 +360,8 @@ static void test_a_member_of_an_era_with_older_data_needs_the_option(void **stat
     assert_true(discards(false));
 }
 
-static void test_an_era_says_that_it_has_never_served_only_before_its_first_grant(void **state)
+TEST(test_an_era_says_that_it_has_never_served_only_before_its_first_grant)
 {
-    (void)state;
     start_replicas(3, 4000);
     assert_null(lab_fail_over_without_quorum(lab, CANDIDATE));
     lab_run(lab, 1000);
@@ -389,11 +373,10 @@ static void test_an_era_says_that_it_has_never_served_only_before_its_first_gran
     assert_false(era_waits_unserved(ha_of(CANDIDATE)));
 }
 
-static void test_damaged_files_of_an_older_era_are_not_cloned_by_the_settings(void **state)
+TEST(test_damaged_files_of_an_older_era_are_not_cloned_by_the_settings)
 {
     struct ha *ha;
 
-    (void)state;
     start_replicas(3, 4000);
     ha = ha_of(CANDIDATE);
     ha->facts.lost = PG_LOST_FILES;
@@ -405,12 +388,11 @@ static void test_damaged_files_of_an_older_era_are_not_cloned_by_the_settings(vo
 
 /* --- Rules 43 and 44. --- */
 
-static void test_an_era_decides_nothing_until_a_majority_has_empty_stores(void **state)
+TEST(test_an_era_decides_nothing_until_a_majority_has_empty_stores)
 {
     uint32_t entries;
     uint64_t emptied_ms;
 
-    (void)state;
     start_replicas(5, 4000);
     assert_null(lab_fail_over_without_quorum(lab, CANDIDATE));
     entries = lab->log_count;
@@ -428,9 +410,8 @@ static void test_an_era_decides_nothing_until_a_majority_has_empty_stores(void *
 }
 
 /* It may have answered the old primary, and its last daemon has left no word of that. */
-static void test_a_member_that_has_started_since_keeps_its_store_until_the_era_serves(void **state)
+TEST(test_a_member_that_has_started_since_keeps_its_store_until_the_era_serves)
 {
-    (void)state;
     start_replicas(3, 4000);
     lab_node(lab, OLD)->cut = true;
     assert_null(lab_fail_over_without_quorum(lab, CANDIDATE));
@@ -446,11 +427,10 @@ static void test_a_member_that_has_started_since_keeps_its_store_until_the_era_s
 }
 
 /* The old primary boots, and reaches this member before the news of the era does. */
-static void test_a_member_that_has_heard_the_old_primary_since_keeps_its_store(void **state)
+TEST(test_a_member_that_has_heard_the_old_primary_since_keeps_its_store)
 {
     struct ha *kept;
 
-    (void)state;
     start_replicas(3, 4000);
     kept = ha_of(KEPT);
     assert_null(lab_fail_over_without_quorum(lab, CANDIDATE));
@@ -464,11 +444,10 @@ static void test_a_member_that_has_heard_the_old_primary_since_keeps_its_store(v
 
 /* By the rules in its log the candidate has every commit. The old primary may have had newer rules.
  */
-static void test_the_first_grant_of_an_era_is_never_proven(void **state)
+TEST(test_the_first_grant_of_an_era_is_never_proven)
 {
     const struct cluster_grant *grant;
 
-    (void)state;
     start(3, HA_SYNC_QUORUM);
     lab_power_off(lab, OLD);
     lab->log_stalled = true;
@@ -483,33 +462,4 @@ static void test_the_first_grant_of_an_era_is_never_proven(void **state)
     grant = &lab_cluster(lab)->last;
     assert_false(grant->proven || grant->fenced);
     assert_non_null(strstr(grant->proof, "what only \"n1\" had is lost"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_only_voter_decides_nothing_until_a_member_answers),
-        cmocka_unit_test(test_the_only_voter_takes_no_lease_for_a_grant_from_before_its_boot),
-        cmocka_unit_test(test_an_emptied_store_and_a_member_that_hears_no_leader_do_not_answer),
-        cmocka_unit_test(test_a_new_daemon_need_not_ask_if_the_last_one_has_just_served),
-        cmocka_unit_test(test_a_few_voters_take_in_no_emptied_store),
-        cmocka_unit_test(test_a_few_voters_ask_again_after_a_time_without_a_leader),
-        cmocka_unit_test(test_a_failover_needs_a_majority_that_is_stuck_and_quiet),
-        cmocka_unit_test(test_the_candidate_refuses_if_only_another_member_hears_the_primary),
-        cmocka_unit_test(test_an_election_gets_ten_seconds),
-        cmocka_unit_test(test_a_recovery_keeps_those_that_it_hears_and_names_the_lost_ones),
-        cmocka_unit_test(test_a_later_epoch_needs_the_option_and_more_wal_of_a_replica_does_not),
-        cmocka_unit_test(test_more_wal_on_the_primary_that_wrote_it_needs_the_option),
-        cmocka_unit_test(test_list_names_the_newest_of_several_nodes_that_are_no_majority),
-        cmocka_unit_test(test_a_retired_node_ends_only_an_era_that_has_never_served_by_itself),
-        cmocka_unit_test(test_a_member_of_an_era_with_older_data_needs_the_option),
-        cmocka_unit_test(test_an_era_says_that_it_has_never_served_only_before_its_first_grant),
-        cmocka_unit_test(test_damaged_files_of_an_older_era_are_not_cloned_by_the_settings),
-        cmocka_unit_test(test_an_era_decides_nothing_until_a_majority_has_empty_stores),
-        cmocka_unit_test(test_a_member_that_has_started_since_keeps_its_store_until_the_era_serves),
-        cmocka_unit_test(test_a_member_that_has_heard_the_old_primary_since_keeps_its_store),
-        cmocka_unit_test(test_the_first_grant_of_an_era_is_never_proven),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

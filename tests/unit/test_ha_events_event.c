@@ -13,15 +13,15 @@ static struct event_store store;
 static struct event_store other;
 static uint8_t bytes[EVENT_BYTES_MAX];
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     memset(&store, 0, sizeof store);
     memset(&other, 0, sizeof other);
     event_set_cluster(&store, CLUSTER);
     event_set_cluster(&other, CLUSTER);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static struct event_change change_of(uint64_t epoch, enum event_proof proof)
 {
@@ -55,12 +55,11 @@ static enum status send_to(
     return event_decode(bytes, size, selection == EVENT_FOR_FILE, to, &err);
 }
 
-static void test_the_best_witness_of_each_part_stays_in_any_order(void **state)
+TEST(test_the_best_witness_of_each_part_stays_in_any_order)
 {
     struct event_change first = change_of(2, EVENT_PROOF_ALL_WAL);
     struct event_change second = change_of(2, EVENT_PROOF_NONE);
 
-    (void)state;
     first.choice.rank = 5;
     first.work = (struct event_work){.rank = 2, .text = "an index"};
     second.work = (struct event_work){.rank = 1, .text = "another one"};
@@ -85,11 +84,10 @@ static void test_the_best_witness_of_each_part_stays_in_any_order(void **state)
     assert_false(store.is_unsaved);
 }
 
-static void test_a_full_store_drops_the_oldest_change_that_has_lost_nothing(void **state)
+TEST(test_a_full_store_drops_the_oldest_change_that_has_lost_nothing)
 {
     struct event_change change;
 
-    (void)state;
     for (uint64_t epoch = 1; epoch <= EVENT_CHANGES_MAX + 1; epoch++) {
         change = change_of(epoch, epoch == 1 ? EVENT_PROOF_NONE : EVENT_PROOF_ALL_WAL);
         event_merge_change(&store, &change, true);
@@ -102,11 +100,10 @@ static void test_a_full_store_drops_the_oldest_change_that_has_lost_nothing(void
     assert_non_null(event_find_change(&store, 3));
 }
 
-static void test_a_loss_is_announced_again_when_it_becomes_certain(void **state)
+TEST(test_a_loss_is_announced_again_when_it_becomes_certain)
 {
     const struct event_change change = change_of(2, EVENT_PROOF_NONE);
 
-    (void)state;
     event_merge_change(&store, &change, true);
     assert_int_equal(event_sum_losses(&store).possible, 1);
     event_acknowledge(&store);
@@ -121,7 +118,7 @@ static void test_a_loss_is_announced_again_when_it_becomes_certain(void **state)
     assert_int_equal(event_sum_losses(&store).certain, 0);
 }
 
-static void test_only_a_proof_or_the_old_primary_rules_a_loss_out(void **state)
+TEST(test_only_a_proof_or_the_old_primary_rules_a_loss_out)
 {
     static const struct {
         uint64_t end_lsn;
@@ -145,7 +142,7 @@ static void test_only_a_proof_or_the_old_primary_rules_a_loss_out(void **state)
         char sentence[STORY_TEXT_SIZE];
         struct text text;
 
-        (void)set_up(state);
+        set_up();
         change.testimony.end_lsn = cases[i].end_lsn;
         change.testimony.lost_nothing = cases[i].lost_nothing;
         if (cases[i].transactions > 0) {
@@ -158,9 +155,8 @@ static void test_only_a_proof_or_the_old_primary_rules_a_loss_out(void **state)
     }
 }
 
-static void test_a_report_without_a_change_is_announced(void **state)
+TEST(test_a_report_without_a_change_is_announced)
 {
-    (void)state;
     add_report(777, 2);
     assert_int_equal(event_sum_losses(&store).certain, 1);
     assert_int_equal(event_sum_losses(&store).bytes, 500);
@@ -186,9 +182,8 @@ static void fill_change(struct event_change *change)
     }
 }
 
-static void test_a_full_store_comes_back_whole_from_its_file(void **state)
+TEST(test_a_full_store_comes_back_whole_from_its_file)
 {
-    (void)state;
     for (uint64_t i = 1; i <= EVENT_NOTES_MAX; i++) {
         struct event_change change = change_of(i, EVENT_PROOF_NONE);
         struct event_note note = {.head.id = i, .rank = 1};
@@ -217,13 +212,12 @@ static void test_a_full_store_comes_back_whole_from_its_file(void **state)
         other.changes[9].choice.candidates[15].name, store.changes[9].choice.candidates[15].name);
 }
 
-static void test_bytes_that_are_cut_or_of_another_cluster_are_refused(void **state)
+TEST(test_bytes_that_are_cut_or_of_another_cluster_are_refused)
 {
     const struct event_change change = change_of(2, EVENT_PROOF_NONE);
     struct err err;
     size_t size;
 
-    (void)state;
     event_merge_change(&store, &change, true);
     size = event_encode(&store, EVENT_ALL, bytes);
     for (size_t length = 0; length < size; length++) {
@@ -237,7 +231,7 @@ static void test_bytes_that_are_cut_or_of_another_cluster_are_refused(void **sta
 }
 
 /* The record does not say which point has decided, so the sentence names none. */
-static void test_a_candidate_with_as_much_wal_may_have_lost_a_tie(void **state)
+TEST_WITH(test_a_candidate_with_as_much_wal_may_have_lost_a_tie, NULL, NULL)
 {
     static const struct event_change change = {
         .head.id = 1, .from = "n2", .to = "n1", .start_lsn = 16};
@@ -245,7 +239,6 @@ static void test_a_candidate_with_as_much_wal_may_have_lost_a_tie(void **state)
     char sentence[256];
     struct text out;
 
-    (void)state;
     text_init(&out, sentence, sizeof sentence);
     story_add_candidate(&change, &candidate, &out);
     assert_string_equal(
@@ -273,19 +266,17 @@ static void flood_with(const char *kind)
     assert_int_equal(others, EVENT_NOTES_MAX - EVENT_CONFIGS_MAX);
 }
 
-static void test_configurations_and_outages_do_not_push_all_other_notes_out(void **state)
+TEST_WITH(test_configurations_and_outages_do_not_push_all_other_notes_out, NULL, NULL)
 {
-    (void)state;
     flood_with(EVENT_CONFIG);
     flood_with(ACT_OUTAGE);
 }
 
-static void test_a_restore_takes_its_reports_and_leaves_that_of_a_failover(void **state)
+TEST(test_a_restore_takes_its_reports_and_leaves_that_of_a_failover)
 {
     const struct event_change failover = change_of(2, EVENT_PROOF_NONE);
     struct event_change restore = change_of(3, EVENT_PROOF_NONE);
 
-    (void)state;
     event_merge_change(&store, &restore, true); /* As an older node has seen it. */
     restore.is_restore = true;
     restore.restored_timeline = 4;
@@ -299,24 +290,4 @@ static void test_a_restore_takes_its_reports_and_leaves_that_of_a_failover(void 
     add_report(failover.start_lsn, 9);
     assert_int_equal(event_sum_losses(&store).transactions, 9);
     assert_int_equal(event_loss_of(&store, &store.changes[0]).report->wal.transactions, 7);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_configurations_and_outages_do_not_push_all_other_notes_out),
-        cmocka_unit_test_setup(test_the_best_witness_of_each_part_stays_in_any_order, set_up),
-        cmocka_unit_test_setup(
-            test_a_full_store_drops_the_oldest_change_that_has_lost_nothing, set_up),
-        cmocka_unit_test_setup(test_a_loss_is_announced_again_when_it_becomes_certain, set_up),
-        cmocka_unit_test_setup(test_only_a_proof_or_the_old_primary_rules_a_loss_out, set_up),
-        cmocka_unit_test_setup(test_a_report_without_a_change_is_announced, set_up),
-        cmocka_unit_test_setup(test_a_full_store_comes_back_whole_from_its_file, set_up),
-        cmocka_unit_test_setup(test_bytes_that_are_cut_or_of_another_cluster_are_refused, set_up),
-        cmocka_unit_test(test_a_candidate_with_as_much_wal_may_have_lost_a_tie),
-        cmocka_unit_test_setup(
-            test_a_restore_takes_its_reports_and_leaves_that_of_a_failover, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

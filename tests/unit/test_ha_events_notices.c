@@ -120,9 +120,8 @@ static void restart_all(void)
     }
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     memset(nodes, 0, sizeof nodes);
     now_ms = HOUR_MS;
     age_ms = 0;
@@ -132,12 +131,13 @@ static int set_up(void **state)
     fail_over(1); /* Before there was a command. */
     now_ms += 1000;
     run(10 * DELAY_MS);
-    return (int)count_told();
+    assert_int_equal(count_told(), 0);
 }
 
-static void test_one_node_tells_a_change_and_later_its_loss(void **state)
+AROUND_EACH_TEST(set_up, NULL);
+
+TEST(test_one_node_tells_a_change_and_later_its_loss)
 {
-    (void)state;
     fail_over(2);
     run(HOUR_MS);
     assert_int_equal(count_told(), 1);
@@ -152,9 +152,8 @@ static void test_one_node_tells_a_change_and_later_its_loss(void **state)
     assert_int_equal(nodes[0].last.told, EVENT_TOLD_NO_LOSS);
 }
 
-static void test_the_next_node_tells_what_the_first_one_could_not(void **state)
+TEST(test_the_next_node_tells_what_the_first_one_could_not)
 {
-    (void)state;
     nodes[0].fails = true;
     fail_over(2);
     see(disk);
@@ -164,9 +163,8 @@ static void test_the_next_node_tells_what_the_first_one_could_not(void **state)
     assert_in_range(nodes[0].tries, 2, 8);
 }
 
-static void test_a_change_stays_due_through_failures_and_restarts(void **state)
+TEST(test_a_change_stays_due_through_failures_and_restarts)
 {
-    (void)state;
     nodes[0].fails = nodes[1].fails = nodes[2].fails = true;
     fail_over(2);
     run(HOUR_MS);
@@ -178,9 +176,8 @@ static void test_a_change_stays_due_through_failures_and_restarts(void **state)
     assert_int_equal(nodes[2].last.epoch, 2);
 }
 
-static void test_a_change_that_the_command_refuses_holds_up_no_other(void **state)
+TEST(test_a_change_that_the_command_refuses_holds_up_no_other)
 {
-    (void)state;
     nodes[0].refused_epoch = nodes[1].refused_epoch = nodes[2].refused_epoch = 2;
     fail_over(2);
     fail_over(3);
@@ -189,11 +186,10 @@ static void test_a_change_that_the_command_refuses_holds_up_no_other(void **stat
     assert_int_equal(nodes[0].last.epoch, 3);
 }
 
-static void test_a_verdict_is_told_once_when_it_has_stood(void **state)
+TEST(test_a_verdict_is_told_once_when_it_has_stood)
 {
     const struct event_verdict verdicts[] = {disk, disk_and_node, wrong, ok};
 
-    (void)state;
     see(wrong);
     run(DELAY_MS - 1000);
     see(ok);
@@ -210,9 +206,8 @@ static void test_a_verdict_is_told_once_when_it_has_stood(void **state)
     }
 }
 
-static void test_the_delay_does_not_begin_again_when_a_warning_becomes_wrong(void **state)
+TEST(test_the_delay_does_not_begin_again_when_a_warning_becomes_wrong)
 {
-    (void)state;
     see(disk);
     run(DELAY_MS - 5000);
     see(wrong);
@@ -221,12 +216,11 @@ static void test_the_delay_does_not_begin_again_when_a_warning_becomes_wrong(voi
     assert_int_equal(nodes[0].last.verdict.level, wrong.level);
 }
 
-static void test_the_time_that_it_took_to_find_an_outage_counts_once(void **state)
+TEST(test_the_time_that_it_took_to_find_an_outage_counts_once)
 {
     static struct ha_view view = {.member_count = 1};
     struct finding one;
 
-    (void)state;
     finding_make(&one, FINDING_CLIENTS_BLOCKED, "shop", "4", "a session", "end it");
     findings_put(&view.members[0].findings, &one); /* As on a replica. */
     assert_int_equal(notices_find_age(&view), 0);
@@ -243,9 +237,8 @@ static void test_the_time_that_it_took_to_find_an_outage_counts_once(void **stat
     assert_int_equal(count_told(), 1);
 }
 
-static void test_trouble_whose_symptoms_keep_changing_is_told(void **state)
+TEST(test_trouble_whose_symptoms_keep_changing_is_told)
 {
-    (void)state;
     for (int i = 0; i < 360; i++) {
         see(i % 2 == 0 ? disk : wrong);
         run(10000);
@@ -253,9 +246,8 @@ static void test_trouble_whose_symptoms_keep_changing_is_told(void **state)
     assert_in_range(count_told(), 1, NODES);
 }
 
-static void test_a_node_without_a_quorum_tells_at_once_and_takes_it_back(void **state)
+TEST(test_a_node_without_a_quorum_tells_at_once_and_takes_it_back)
 {
-    (void)state;
     nodes[2].is_apart = true;
     nodes[2].verdict = wrong;
     run(DELAY_MS + 1000);
@@ -268,9 +260,8 @@ static void test_a_node_without_a_quorum_tells_at_once_and_takes_it_back(void **
     assert_int_equal(nodes[2].last.verdict.level, ok.level);
 }
 
-static void test_nodes_that_see_different_things_do_not_take_turns_for_ever(void **state)
+TEST(test_nodes_that_see_different_things_do_not_take_turns_for_ever)
 {
-    (void)state;
     nodes[0].verdict = disk;
     nodes[1].verdict = disk_and_node;
     run(HOUR_MS);
@@ -289,9 +280,8 @@ static void end_an_outage_without_writes(void)
     assert_int_equal(nodes[0].last.verdict.level, VERDICT_WRONG);
 }
 
-static void test_no_all_clear_comes_before_writes_are_back(void **state)
+TEST(test_no_all_clear_comes_before_writes_are_back)
 {
-    (void)state;
     end_an_outage_without_writes();
     run(HOUR_MS);
     assert_int_equal(count_told(), 2);
@@ -303,9 +293,8 @@ static void test_no_all_clear_comes_before_writes_are_back(void **state)
     assert_false(nodes[0].last.lacks_writes);
 }
 
-static void test_a_risk_is_told_once_when_it_has_lasted_and_so_is_its_end(void **state)
+TEST(test_a_risk_is_told_once_when_it_has_lasted_and_so_is_its_end)
 {
-    (void)state;
     risk_delay_ms = HOUR_MS;
     run(HOUR_MS);
     assert_int_equal(count_told(), 0);
@@ -318,28 +307,4 @@ static void test_a_risk_is_told_once_when_it_has_lasted_and_so_is_its_end(void *
     run(HOUR_MS);
     assert_int_equal(count_told(), 2);
     assert_false(nodes[0].last.has_risk);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_one_node_tells_a_change_and_later_its_loss, set_up),
-        cmocka_unit_test_setup(test_the_next_node_tells_what_the_first_one_could_not, set_up),
-        cmocka_unit_test_setup(test_a_change_stays_due_through_failures_and_restarts, set_up),
-        cmocka_unit_test_setup(test_a_change_that_the_command_refuses_holds_up_no_other, set_up),
-        cmocka_unit_test_setup(test_a_verdict_is_told_once_when_it_has_stood, set_up),
-        cmocka_unit_test_setup(
-            test_the_delay_does_not_begin_again_when_a_warning_becomes_wrong, set_up),
-        cmocka_unit_test_setup(test_the_time_that_it_took_to_find_an_outage_counts_once, set_up),
-        cmocka_unit_test_setup(test_trouble_whose_symptoms_keep_changing_is_told, set_up),
-        cmocka_unit_test_setup(
-            test_a_node_without_a_quorum_tells_at_once_and_takes_it_back, set_up),
-        cmocka_unit_test_setup(
-            test_nodes_that_see_different_things_do_not_take_turns_for_ever, set_up),
-        cmocka_unit_test_setup(test_no_all_clear_comes_before_writes_are_back, set_up),
-        cmocka_unit_test_setup(
-            test_a_risk_is_told_once_when_it_has_lasted_and_so_is_its_end, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -83,9 +83,8 @@ static struct forecast forecast(void)
     return made;
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     memset(recorders, 0, sizeof recorders);
     lab = lab_new(NODES);
     lab_until(lab, lab_all_is_well, 10000);
@@ -93,12 +92,12 @@ static int set_up(void **state)
     old = lab_primary(lab);
     first = old % NODES + 1;
     second = first % NODES + 1;
-    return 0;
 }
 
-static void test_nothing_is_recorded_in_peace_or_for_a_replica_that_restarts(void **state)
+AROUND_EACH_TEST(set_up, NULL);
+
+TEST(test_nothing_is_recorded_in_peace_or_for_a_replica_that_restarts)
 {
-    (void)state;
     lab_daemon_dies(lab, first);
     run(TTL_MS);
     lab_daemon_starts(lab, first);
@@ -111,13 +110,12 @@ static void test_nothing_is_recorded_in_peace_or_for_a_replica_that_restarts(voi
     }
 }
 
-static void test_a_lost_node_is_silent_and_may_have_taken_commits_along(void **state)
+TEST(test_a_lost_node_is_silent_and_may_have_taken_commits_along)
 {
     const uint64_t successor = forecast().successor;
     const uint64_t lost_ms = lab->now_ms;
     uint64_t outage_ms;
 
-    (void)state;
     assert_int_equal(forecast().state, FORECAST_RISK);
     assert_int_equal(forecast().nodes_may_fail, 1);
     lab_power_off(lab, old);
@@ -135,9 +133,8 @@ static void test_a_lost_node_is_silent_and_may_have_taken_commits_along(void **s
     assert_non_null(strstr(forecast().text, "1 of 3 voters would be left"));
 }
 
-static void test_a_primary_that_is_not_heard_has_no_forecast(void **state)
+TEST(test_a_primary_that_is_not_heard_has_no_forecast)
 {
-    (void)state;
     lab->log_stalled = true;
     lab_power_off(lab, old);
     run(2 * TTL_MS);
@@ -147,12 +144,12 @@ static void test_a_primary_that_is_not_heard_has_no_forecast(void **state)
 }
 
 /* Its boot clock shows how long ago its machine has started. */
-static void test_a_node_that_is_back_tells_a_power_cut_from_a_dead_daemon(void **state)
+TEST_WITH(test_a_node_that_is_back_tells_a_power_cut_from_a_dead_daemon, NULL, NULL)
 {
     for (int is_rebooted = 0; is_rebooted < 2; is_rebooted++) {
         struct ha *ha;
 
-        (void)set_up(state);
+        set_up();
         lab_power_off(lab, old);
         run(3 * TTL_MS);
         lab_power_on(lab, old);
@@ -169,11 +166,10 @@ static void test_a_node_that_is_back_tells_a_power_cut_from_a_dead_daemon(void *
 }
 
 /* The first daemon that was back had nothing to tell, as after a pause of its machine. */
-static void test_a_later_reboot_is_not_the_cause_of_an_old_failover(void **state)
+TEST(test_a_later_reboot_is_not_the_cause_of_an_old_failover)
 {
     struct ha *ha;
 
-    (void)state;
     lab_power_off(lab, old);
     run(3 * TTL_MS);
     lab_power_on(lab, old);
@@ -190,9 +186,8 @@ static void test_a_later_reboot_is_not_the_cause_of_an_old_failover(void **state
     assert_int_equal(story_cause(newest()), EVENT_CAUSE_SILENT);
 }
 
-static void test_a_primary_that_was_cut_off_says_so_when_it_is_back(void **state)
+TEST(test_a_primary_that_was_cut_off_says_so_when_it_is_back)
 {
-    (void)state;
     lab_node(lab, old)->cut = true;
     run(20 * TTL_MS);
     assert_int_equal(
@@ -205,9 +200,8 @@ static void test_a_primary_that_was_cut_off_says_so_when_it_is_back(void **state
     assert_in_range(story_duration_ms(newest()), TTL_MS / 2, 2 * TTL_MS);
 }
 
-static void test_a_replica_that_was_cut_off_records_no_change(void **state)
+TEST(test_a_replica_that_was_cut_off_records_no_change)
 {
-    (void)state;
     lab_node(lab, first)->cut = true;
     run(5 * TTL_MS);
     assert_true(recorders[first].store.is_open);
@@ -219,9 +213,8 @@ static void test_a_replica_that_was_cut_off_records_no_change(void **state)
     assert_string_equal(recorders[first].store.notes[0].kind, "cut_off");
 }
 
-static void test_a_switchover_and_a_crash_prove_that_nothing_is_lost(void **state)
+TEST(test_a_switchover_and_a_crash_prove_that_nothing_is_lost)
 {
-    (void)state;
     lab_switchover(lab, first, old, second, 99);
     run(3 * TTL_MS);
     assert_int_equal(story_cause(newest()), EVENT_CAUSE_SWITCHOVER);
@@ -243,9 +236,8 @@ static void tell_work(enum pg_long_work_state known, const char *text)
     run(TTL_MS);
 }
 
-static void test_the_others_know_the_long_work_of_a_lost_primary(void **state)
+TEST(test_the_others_know_the_long_work_of_a_lost_primary)
 {
-    (void)state;
     tell_work(PG_LONG_WORK_KNOWN, "an index");
     tell_work(PG_LONG_WORK_UNKNOWN, "");
     lab_power_off(lab, old);
@@ -255,10 +247,10 @@ static void test_the_others_know_the_long_work_of_a_lost_primary(void **state)
     assert_int_equal(newest()->work.index_count, 1);
 }
 
-static void test_work_that_is_done_or_was_seen_long_ago_was_not_ended_by_a_change(void **state)
+TEST_WITH(test_work_that_is_done_or_was_seen_long_ago_was_not_ended_by_a_change, NULL, NULL)
 {
     for (int is_done = 0; is_done < 2; is_done++) {
-        (void)set_up(state);
+        set_up();
         tell_work(PG_LONG_WORK_KNOWN, "an index");
         tell_work(is_done ? PG_LONG_WORK_KNOWN : PG_LONG_WORK_UNKNOWN, "");
         run(is_done ? 0 : 10 * TTL_MS);
@@ -268,9 +260,8 @@ static void test_work_that_is_done_or_was_seen_long_ago_was_not_ended_by_a_chang
     }
 }
 
-static void test_an_outage_keeps_its_beginning_and_its_reason_over_restarts(void **state)
+TEST(test_an_outage_keeps_its_beginning_and_its_reason_over_restarts)
 {
-    (void)state;
     lab_node(lab, first)->pg.stalled = lab_node(lab, second)->pg.stalled = true;
     lab->write_bytes = 100000;
     run(TTL_MS);
@@ -303,12 +294,11 @@ static const char *tell_writes(void)
     return sentence;
 }
 
-static void test_an_outage_keeps_the_obstacle_that_lasted_longest(void **state)
+TEST(test_an_outage_keeps_the_obstacle_that_lasted_longest)
 {
     struct ha *ha = lab_node(lab, first)->ha;
     const struct event_outage *outage = &recorders[first].store.open.outage;
 
-    (void)state;
     lab_power_off(lab, old);
     lab_power_off(lab, second);
     run(10 * TTL_MS);
@@ -324,11 +314,10 @@ static void test_an_outage_keeps_the_obstacle_that_lasted_longest(void **state)
     assert_string_equal(outage->obstacle, "another");
 }
 
-static void test_a_power_cut_of_all_nodes_has_two_bounds(void **state)
+TEST(test_a_power_cut_of_all_nodes_has_two_bounds)
 {
     const uint64_t commit_wall_ms = lab_node(lab, old)->ha->wall_ms;
 
-    (void)state;
     for (uint64_t id = 1; id <= NODES; id++) {
         lab_power_off(lab, id);
     }
@@ -354,9 +343,8 @@ static const char *tell_title(void)
     return sentence;
 }
 
-static void test_nobody_stays_the_primary_while_it_is_down(void **state)
+TEST(test_nobody_stays_the_primary_while_it_is_down)
 {
-    (void)state;
     lab_local(lab, old, HA_LOCAL_RESTART, 7);
     run(3 * TTL_MS);
     assert_non_null(strstr(tell_title(), "became the primary again after an interruption"));
@@ -383,21 +371,19 @@ static bool names_unlogged_tables_after_restart(uint64_t request_id)
     return strstr(sentence, "Unlogged tables") != NULL;
 }
 
-static void test_only_a_clean_restart_keeps_unlogged_tables(void **state)
+TEST(test_only_a_clean_restart_keeps_unlogged_tables)
 {
-    (void)state;
     assert_false(names_unlogged_tables_after_restart(7));
     lab_node(lab, old)->pg.fails_to_stop = true;
     assert_true(names_unlogged_tables_after_restart(8));
 }
 
-static void test_writes_do_not_stop_when_a_primary_begins_to_refuse_logins(void **state)
+TEST(test_writes_do_not_stop_when_a_primary_begins_to_refuse_logins)
 {
     struct lab_node *node = lab_node(lab, old);
     char sentence[STORY_TEXT_SIZE];
     struct text text;
 
-    (void)state;
     node->ha->dynamic.primary_probe_timeout_ms = 30000;
     node->pg.facts.unfit = PG_UNFIT_REFUSING;
     node->pg.facts.unfit_since_ms = node->ha->now_ms;
@@ -410,11 +396,10 @@ static void test_writes_do_not_stop_when_a_primary_begins_to_refuse_logins(void 
     assert_non_null(strstr(sentence, "could not serve new sessions for its last 30"));
 }
 
-static void test_writes_do_not_stop_while_a_primary_lacks_its_temporary_tablespace(void **state)
+TEST(test_writes_do_not_stop_while_a_primary_lacks_its_temporary_tablespace)
 {
     struct lab_node *node = lab_node(lab, old);
 
-    (void)state;
     node->ha->dynamic.primary_probe_timeout_ms = 30000;
     for (uint64_t id = 1; id <= NODES; id++) {
         lab_node(lab, id)->pg.facts.lacked_tablespaces = PG_LACKS_NONE | (id == old ? 2 : 0);
@@ -449,12 +434,11 @@ static void switch_to_a_primary_without_replicas(void)
     lab_node(lab, old)->pg.gets_no_wal = lab_node(lab, first)->pg.gets_no_wal = true;
 }
 
-static void test_writes_go_on_only_when_commits_are_acknowledged(void **state)
+TEST(test_writes_go_on_only_when_commits_are_acknowledged)
 {
     const struct pg_sync *rule = &lab_node(lab, second)->pg.sync;
     uint64_t waited_ms = 0;
 
-    (void)state;
     make_synchronous(false);
     switch_to_a_primary_without_replicas();
     for (; (rule->holds || rule->wanted > 0) && waited_ms < 10 * TTL_MS; waited_ms += LAB_STEP_MS) {
@@ -468,9 +452,8 @@ static void test_writes_go_on_only_when_commits_are_acknowledged(void **state)
     assert_non_null(strstr(tell_writes(), "waited for a synchronous replica"));
 }
 
-static void test_a_new_primary_looks_closely_until_its_replicas_have_come(void **state)
+TEST(test_a_new_primary_looks_closely_until_its_replicas_have_come)
 {
-    (void)state;
     make_synchronous(true);
     switch_to_a_primary_without_replicas();
     run(TTL_MS);
@@ -481,9 +464,8 @@ static void test_a_new_primary_looks_closely_until_its_replicas_have_come(void *
     assert_false(lab_node(lab, second)->update.watch_closely);
 }
 
-static void test_commits_that_still_wait_give_a_minimum(void **state)
+TEST(test_commits_that_still_wait_give_a_minimum)
 {
-    (void)state;
     make_synchronous(true);
     switch_to_a_primary_without_replicas();
     run(10 * TTL_MS);
@@ -508,11 +490,10 @@ static const struct event_note *find_note(uint64_t id, const char *kind)
     return &none;
 }
 
-static void test_commits_that_wait_are_a_note_or_part_of_the_next_change(void **state)
+TEST(test_commits_that_wait_are_a_note_or_part_of_the_next_change)
 {
     struct pg_facts *facts = &lab_node(lab, old)->pg.facts;
 
-    (void)state;
     facts->commits_wait_ms = lab_node(lab, old)->ha->now_ms;
     run(4 * TTL_MS);
     facts->commits_wait_ms = 0;
@@ -550,9 +531,8 @@ static void ask_for_switchover(uint64_t scheduled_wall_ms)
     run(TTL_MS / 2);
 }
 
-static void test_a_failover_is_not_credited_to_a_request_that_was_only_pending(void **state)
+TEST(test_a_failover_is_not_credited_to_a_request_that_was_only_pending)
 {
-    (void)state;
     ask_for_switchover(lab_node(lab, first)->ha->wall_ms + 3600000);
     lab_power_off(lab, old);
     run(5 * TTL_MS);
@@ -561,9 +541,8 @@ static void test_a_failover_is_not_credited_to_a_request_that_was_only_pending(v
     assert_non_null(strstr(find_note(second, "request_failed")->text, "for another reason"));
 }
 
-static void test_a_switchover_that_fails_is_told_without_the_node_that_was_asked(void **state)
+TEST(test_a_switchover_that_fails_is_told_without_the_node_that_was_asked)
 {
-    (void)state;
     ask_for_switchover(lab_node(lab, first)->ha->wall_ms + 2 * TTL_MS);
     lab_power_off(lab, first);
     lab_node(lab, second)->pg.stalled = true;
@@ -577,12 +556,11 @@ static void test_a_switchover_that_fails_is_told_without_the_node_that_was_asked
     assert_false(recorders[second].store.is_unsaved);
 }
 
-static void test_acts_that_repeat_are_one_event(void **state)
+TEST(test_acts_that_repeat_are_one_event)
 {
     const struct ha *ha = lab_node(lab, first)->ha;
     struct recorder *recorder = &recorders[first];
 
-    (void)state;
     for (int i = 0; i < 200; i++) {
         (void)recorder_act(recorder, ha, "session", "sessions were ended, because\nof that", 0);
     }
@@ -590,44 +568,4 @@ static void test_acts_that_repeat_are_one_event(void **state)
     assert_int_equal(recorder->store.note_count, 2);
     assert_int_equal(recorder->store.notes[0].repeats, 199);
     assert_null(strchr(recorder->store.notes[0].text, '\n'));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(
-            test_nothing_is_recorded_in_peace_or_for_a_replica_that_restarts, set_up),
-        cmocka_unit_test_setup(test_a_lost_node_is_silent_and_may_have_taken_commits_along, set_up),
-        cmocka_unit_test_setup(test_a_primary_that_is_not_heard_has_no_forecast, set_up),
-        cmocka_unit_test(test_a_node_that_is_back_tells_a_power_cut_from_a_dead_daemon),
-        cmocka_unit_test_setup(test_a_later_reboot_is_not_the_cause_of_an_old_failover, set_up),
-        cmocka_unit_test_setup(test_a_primary_that_was_cut_off_says_so_when_it_is_back, set_up),
-        cmocka_unit_test_setup(test_a_replica_that_was_cut_off_records_no_change, set_up),
-        cmocka_unit_test_setup(test_a_switchover_and_a_crash_prove_that_nothing_is_lost, set_up),
-        cmocka_unit_test_setup(
-            test_an_outage_keeps_its_beginning_and_its_reason_over_restarts, set_up),
-        cmocka_unit_test_setup(test_an_outage_keeps_the_obstacle_that_lasted_longest, set_up),
-        cmocka_unit_test_setup(test_a_power_cut_of_all_nodes_has_two_bounds, set_up),
-        cmocka_unit_test_setup(test_nobody_stays_the_primary_while_it_is_down, set_up),
-        cmocka_unit_test_setup(test_only_a_clean_restart_keeps_unlogged_tables, set_up),
-        cmocka_unit_test_setup(
-            test_writes_do_not_stop_when_a_primary_begins_to_refuse_logins, set_up),
-        cmocka_unit_test_setup(
-            test_writes_do_not_stop_while_a_primary_lacks_its_temporary_tablespace, set_up),
-        cmocka_unit_test_setup(test_writes_go_on_only_when_commits_are_acknowledged, set_up),
-        cmocka_unit_test_setup(
-            test_a_new_primary_looks_closely_until_its_replicas_have_come, set_up),
-        cmocka_unit_test_setup(test_commits_that_still_wait_give_a_minimum, set_up),
-        cmocka_unit_test_setup(
-            test_commits_that_wait_are_a_note_or_part_of_the_next_change, set_up),
-        cmocka_unit_test_setup(
-            test_a_failover_is_not_credited_to_a_request_that_was_only_pending, set_up),
-        cmocka_unit_test_setup(
-            test_a_switchover_that_fails_is_told_without_the_node_that_was_asked, set_up),
-        cmocka_unit_test_setup(test_the_others_know_the_long_work_of_a_lost_primary, set_up),
-        cmocka_unit_test(test_work_that_is_done_or_was_seen_long_ago_was_not_ended_by_a_change),
-        cmocka_unit_test_setup(test_acts_that_repeat_are_one_event, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

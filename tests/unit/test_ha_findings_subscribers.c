@@ -68,9 +68,8 @@ static bool warns(void)
     return findings_find(&found, FINDING_SUBSCRIBERS_MAY_LACK, NULL);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     memset(recorders, 0, sizeof recorders);
     has_slots = true;
     lab = lab_new(NODES);
@@ -82,8 +81,9 @@ static int set_up(void **state)
     run(4 * TTL_MS);
     next = lab_cluster(lab)->served;
     assert_true(next.node != old && next.node == lab_primary(lab));
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 /* The primary hears that the former one follows, with these files. */
 static void hear_former(uint64_t data_dir_id)
@@ -117,9 +117,8 @@ static void testify(struct event_testimony testimony)
     event_merge_change(store(), &change, false);
 }
 
-static void test_other_files_and_time_answer_nothing(void **state)
+TEST(test_other_files_and_time_answer_nothing)
 {
-    (void)state;
     assert_true(warns());
     hear_former(former.data_dir_id + 1);
     assert_true(warns());
@@ -131,11 +130,10 @@ static void test_other_files_and_time_answer_nothing(void **state)
     assert_true(warns());
 }
 
-static void test_a_new_daemon_warns_before_it_knows_the_slots(void **state)
+TEST(test_a_new_daemon_warns_before_it_knows_the_slots)
 {
     static struct event_store file;
 
-    (void)state;
     assert_true(warns());
     copy(store(), EVENT_FOR_FILE, &file);
     *store() = file;
@@ -143,9 +141,8 @@ static void test_a_new_daemon_warns_before_it_knows_the_slots(void **state)
     assert_true(warns());
 }
 
-static void test_wal_beyond_the_skip_is_reported_by_each_later_primary(void **state)
+TEST(test_wal_beyond_the_skip_is_reported_by_each_later_primary)
 {
-    (void)state;
     report(old, next.served_at.lsn + 1);
     assert_true(warns());
     lab_power_on(lab, old);
@@ -157,9 +154,8 @@ static void test_wal_beyond_the_skip_is_reported_by_each_later_primary(void **st
     assert_true(warns());
 }
 
-static void test_an_answer_outlasts_the_node_that_gave_it(void **state)
+TEST(test_an_answer_outlasts_the_node_that_gave_it)
 {
-    (void)state;
     assert_true(warns());
     hear_former(former.data_dir_id);
     assert_false(warns());
@@ -167,17 +163,15 @@ static void test_an_answer_outlasts_the_node_that_gave_it(void **state)
     assert_false(warns());
 }
 
-static void test_a_report_within_the_skip_answers_it(void **state)
+TEST(test_a_report_within_the_skip_answers_it)
 {
-    (void)state;
     assert_true(warns());
     report(old, next.served_at.lsn);
     assert_false(warns());
 }
 
-static void test_only_an_end_within_the_skip_answers_it(void **state)
+TEST(test_only_an_end_within_the_skip_answers_it)
 {
-    (void)state;
     testify((struct event_testimony){.end_lsn = next.served_at.lsn + 1});
     assert_true(warns());
     testify((struct event_testimony){.end_lsn = next.served_at.lsn, .has_other_wal = true});
@@ -186,12 +180,11 @@ static void test_only_an_end_within_the_skip_answers_it(void **state)
     assert_false(warns());
 }
 
-static void test_the_user_answers_it_for_one_failover(void **state)
+TEST(test_the_user_answers_it_for_one_failover)
 {
     char *accepted = primary()->dynamic.accepted;
     const size_t size = sizeof primary()->dynamic.accepted;
 
-    (void)state;
     text_print(accepted, size, "subscribers_may_lack:%" PRIu64, next.epoch + 1);
     assert_true(warns());
     text_print(accepted, size, "subscribers_may_lack:%" PRIu64, next.epoch);
@@ -200,28 +193,11 @@ static void test_the_user_answers_it_for_one_failover(void **state)
     assert_false(warns());
 }
 
-static void test_a_slot_raises_no_question_about_an_old_failover(void **state)
+TEST(test_a_slot_raises_no_question_about_an_old_failover)
 {
-    (void)state;
     has_slots = false;
     assert_false(warns());
     primary()->wall_ms += DAY_MS;
     has_slots = true;
     assert_false(warns());
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_other_files_and_time_answer_nothing, set_up),
-        cmocka_unit_test_setup(test_a_new_daemon_warns_before_it_knows_the_slots, set_up),
-        cmocka_unit_test_setup(test_wal_beyond_the_skip_is_reported_by_each_later_primary, set_up),
-        cmocka_unit_test_setup(test_an_answer_outlasts_the_node_that_gave_it, set_up),
-        cmocka_unit_test_setup(test_a_report_within_the_skip_answers_it, set_up),
-        cmocka_unit_test_setup(test_only_an_end_within_the_skip_answers_it, set_up),
-        cmocka_unit_test_setup(test_the_user_answers_it_for_one_failover, set_up),
-        cmocka_unit_test_setup(test_a_slot_raises_no_question_about_an_old_failover, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

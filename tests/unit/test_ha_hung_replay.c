@@ -79,9 +79,8 @@ enum excuse {
     EXCUSES
 };
 
-static void test_only_a_replay_without_an_excuse_hangs(void **state)
+TEST(test_only_a_replay_without_an_excuse_hangs)
 {
-    (void)state;
     for (enum excuse excuse = NONE; excuse < EXCUSES; excuse++) {
         static struct pg_facts facts;
         struct replay_pace pace = {0};
@@ -103,13 +102,12 @@ static void test_only_a_replay_without_an_excuse_hangs(void **state)
     }
 }
 
-static void test_a_daemon_that_stood_still_has_seen_no_hang(void **state)
+TEST(test_a_daemon_that_stood_still_has_seen_no_hang)
 {
     static const struct pg_facts facts = {
         .run = PG_RUN_UP, .sql_ok = true, .in_recovery = true, .replayed_lsn = 8, .whole_lsn = 80};
     struct replay_pace pace = {0};
 
-    (void)state;
     replay_measure(&pace, &facts, 1000);
     replay_measure(&pace, &facts, 3600000);
     assert_false(replay_hangs(&pace));
@@ -117,9 +115,8 @@ static void test_a_daemon_that_stood_still_has_seen_no_hang(void **state)
 
 /* --- While the primary serves --- */
 
-static void test_reads_end_after_a_minute_and_return_with_replay(void **state)
+TEST(test_reads_end_after_a_minute_and_return_with_replay)
 {
-    (void)state;
     start(HA_SYNC_OFF);
     pg_of(3)->replay_works = true;
     hang("23");
@@ -137,9 +134,8 @@ static void test_reads_end_after_a_minute_and_return_with_replay(void **state)
     assert_int_equal(check(2, "/replica"), 200);
 }
 
-static void test_the_forecast_and_a_switchover_do_not_count_on_it(void **state)
+TEST(test_the_forecast_and_a_switchover_do_not_count_on_it)
 {
-    (void)state;
     for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
         struct cluster_request request;
         char why[HA_WHY_SIZE];
@@ -158,9 +154,8 @@ static void test_the_forecast_and_a_switchover_do_not_count_on_it(void **state)
     }
 }
 
-static void test_commits_wait_for_it_only_if_no_other_replica_is_left(void **state)
+TEST(test_commits_wait_for_it_only_if_no_other_replica_is_left)
 {
-    (void)state;
     for (enum ha_sync_mode mode = HA_SYNC_ON; mode <= HA_SYNC_QUORUM; mode++) {
         const struct ha *primary;
 
@@ -175,11 +170,10 @@ static void test_commits_wait_for_it_only_if_no_other_replica_is_left(void **sta
     }
 }
 
-static void test_the_sound_replica_does_not_restart_for_a_slot(void **state)
+TEST(test_the_sound_replica_does_not_restart_for_a_slot)
 {
     uint64_t starts;
 
-    (void)state;
     start(HA_SYNC_OFF);
     hang("2");
     starts = pg_of(3)->start_count;
@@ -196,9 +190,8 @@ static bool third_is_cloned(const struct lab *any)
     return any->nodes[2].pg.action.kind == PG_ACTION_CLONE;
 }
 
-static void test_it_is_no_source_of_a_clone(void **state)
+TEST(test_it_is_no_source_of_a_clone)
 {
-    (void)state;
     for (int hangs = 0; hangs <= 1; hangs++) {
         start(HA_SYNC_OFF);
         lab_node(lab, 2)->ha->settings.clonefrom = true;
@@ -209,11 +202,10 @@ static void test_it_is_no_source_of_a_clone(void **state)
     }
 }
 
-static void test_it_replaces_only_a_primary_that_serves_nobody(void **state)
+TEST(test_it_replaces_only_a_primary_that_serves_nobody)
 {
     struct ha *primary;
 
-    (void)state;
     start(HA_SYNC_OFF);
     hang("23");
     primary = lab_node(lab, PRIMARY)->ha;
@@ -228,9 +220,8 @@ static bool second_stops(const struct lab *any)
     return any->nodes[1].pg.action.kind == PG_ACTION_STOP;
 }
 
-static void test_its_restart_does_not_wait_for_replay(void **state)
+TEST(test_its_restart_does_not_wait_for_replay)
 {
-    (void)state;
     start(HA_SYNC_OFF);
     hang("2");
     lab_local(lab, 2, HA_LOCAL_RESTART, 1);
@@ -240,9 +231,8 @@ static void test_its_restart_does_not_wait_for_replay(void **state)
 
 /* --- When the primary ends --- */
 
-static void test_a_crashed_primary_starts_again_instead(void **state)
+TEST(test_a_crashed_primary_starts_again_instead)
 {
-    (void)state;
     for (uint64_t start_ms = 0; start_ms <= 300000; start_ms += 300000) {
         start(HA_SYNC_QUORUM);
         for (uint64_t id = 1; id <= 3; id++) {
@@ -256,9 +246,8 @@ static void test_a_crashed_primary_starts_again_instead(void **state)
     }
 }
 
-static void test_of_equal_nodes_even_a_slow_one_goes_first(void **state)
+TEST(test_of_equal_nodes_even_a_slow_one_goes_first)
 {
-    (void)state;
     start(HA_SYNC_OFF);
     pg_of(3)->replay_rate = 30000;
     hang("2");
@@ -278,9 +267,8 @@ static void lose_primary(void)
     lab_until(lab, is_granted_again, 10000);
 }
 
-static void test_a_hung_promotion_gives_way_to_the_old_primary(void **state)
+TEST(test_a_hung_promotion_gives_way_to_the_old_primary)
 {
-    (void)state;
     for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
         for (int is_only_reader = 0; is_only_reader <= 1; is_only_reader++) {
             start(mode);
@@ -307,9 +295,8 @@ static void lose_primary_before_the_hang_is_known(void)
     pg_of(3)->stalled = false;
 }
 
-static void test_it_does_not_give_way_to_a_node_that_may_lack_a_commit(void **state)
+TEST(test_it_does_not_give_way_to_a_node_that_may_lack_a_commit)
 {
-    (void)state;
     for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
         start(mode);
         lose_primary_before_the_hang_is_known();
@@ -318,9 +305,8 @@ static void test_it_does_not_give_way_to_a_node_that_may_lack_a_commit(void **st
     }
 }
 
-static void test_it_gives_way_to_the_replica_that_confirmed_all_commits(void **state)
+TEST(test_it_gives_way_to_the_replica_that_confirmed_all_commits)
 {
-    (void)state;
     start(HA_SYNC_ON);
     lab_node(lab, 3)->ha->settings.sync_priority = 9;
     lab_run(lab, 3000);
@@ -328,9 +314,8 @@ static void test_it_gives_way_to_the_replica_that_confirmed_all_commits(void **s
     assert_int_equal(serves_within(NOTED_MS + 6000), 3);
 }
 
-static void test_a_promotion_that_works_on_one_record_is_not_given_up(void **state)
+TEST(test_a_promotion_that_works_on_one_record_is_not_given_up)
 {
-    (void)state;
     start(HA_SYNC_QUORUM);
     pg_of(2)->replay_works = pg_of(3)->replay_works = true;
     hang("23");
@@ -340,27 +325,4 @@ static void test_a_promotion_that_works_on_one_record_is_not_given_up(void **sta
     assert_int_equal(lab_cluster(lab)->epoch, 2);
     pg_of(2)->replay_hangs = pg_of(3)->replay_hangs = false;
     assert_int_not_equal(serves_within(1000), PRIMARY);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_a_replay_without_an_excuse_hangs),
-        cmocka_unit_test(test_a_daemon_that_stood_still_has_seen_no_hang),
-        cmocka_unit_test(test_reads_end_after_a_minute_and_return_with_replay),
-        cmocka_unit_test(test_the_forecast_and_a_switchover_do_not_count_on_it),
-        cmocka_unit_test(test_commits_wait_for_it_only_if_no_other_replica_is_left),
-        cmocka_unit_test(test_the_sound_replica_does_not_restart_for_a_slot),
-        cmocka_unit_test(test_it_is_no_source_of_a_clone),
-        cmocka_unit_test(test_it_replaces_only_a_primary_that_serves_nobody),
-        cmocka_unit_test(test_its_restart_does_not_wait_for_replay),
-        cmocka_unit_test(test_a_crashed_primary_starts_again_instead),
-        cmocka_unit_test(test_of_equal_nodes_even_a_slow_one_goes_first),
-        cmocka_unit_test(test_a_hung_promotion_gives_way_to_the_old_primary),
-        cmocka_unit_test(test_it_does_not_give_way_to_a_node_that_may_lack_a_commit),
-        cmocka_unit_test(test_it_gives_way_to_the_replica_that_confirmed_all_commits),
-        cmocka_unit_test(test_a_promotion_that_works_on_one_record_is_not_given_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -70,9 +70,8 @@ static const struct ha_view *view_of(uint64_t id)
     return &view;
 }
 
-static void test_the_first_stop_changes_nothing(void **state)
+TEST(test_the_first_stop_changes_nothing)
 {
-    (void)state;
     start(3);
     assert_in_range(stop("3"), 0, SOON_MS);
     assert_voters("123");
@@ -80,18 +79,16 @@ static void test_the_first_stop_changes_nothing(void **state)
     assert_string_equal(view_of(PRIMARY)->members[0].problem, "");
 }
 
-static void test_the_forecast_does_not_count_on_a_voter_that_has_just_left(void **state)
+TEST(test_the_forecast_does_not_count_on_a_voter_that_has_just_left)
 {
-    (void)state;
     start(3);
     assert_int_not_equal(view_of(PRIMARY)->forecast.successor, 0);
     stop("3");
     assert_non_null(strstr(view_of(PRIMARY)->forecast.text, "no node takes over"));
 }
 
-static void test_the_primary_serves_alone_and_returns_the_votes(void **state)
+TEST(test_the_primary_serves_alone_and_returns_the_votes)
 {
-    (void)state;
     for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
         start_with(3, mode, 2000);
         stop("3");
@@ -110,18 +107,16 @@ static void test_the_primary_serves_alone_and_returns_the_votes(void **state)
     }
 }
 
-static void test_two_that_stop_together_are_not_both_the_first(void **state)
+TEST(test_two_that_stop_together_are_not_both_the_first)
 {
-    (void)state;
     start(3);
     stop_after_lingering("23");
     assert_voters("1");
     assert_serves_on(PRIMARY);
 }
 
-static void test_it_does_not_matter_why_a_voter_is_absent(void **state)
+TEST(test_it_does_not_matter_why_a_voter_is_absent)
 {
-    (void)state;
     start_with(3, HA_SYNC_OFF, 30000);
     lab_node(lab, 3)->cut = true;
     lab_run(lab, 3000);
@@ -130,9 +125,8 @@ static void test_it_does_not_matter_why_a_voter_is_absent(void **state)
     assert_serves_on(PRIMARY);
 }
 
-static void test_all_votes_are_taken_when_a_stop_costs_the_majority(void **state)
+TEST(test_all_votes_are_taken_when_a_stop_costs_the_majority)
 {
-    (void)state;
     start(5);
     stop("45");
     assert_voters("12345");
@@ -146,9 +140,8 @@ static void test_all_votes_are_taken_when_a_stop_costs_the_majority(void **state
     assert_serves_on(PRIMARY);
 }
 
-static void test_a_witness_waits_for_its_release(void **state)
+TEST(test_a_witness_waits_for_its_release)
 {
-    (void)state;
     lab = lab_new(3);
     lab_daemon_dies(lab, 3);
     lab_node(lab, 3)->settings.witness = true;
@@ -161,9 +154,8 @@ static void test_a_witness_waits_for_its_release(void **state)
     assert_serves_on(PRIMARY);
 }
 
-static void test_a_primary_that_hands_over_stays_until_its_successor_has_a_majority(void **state)
+TEST(test_a_primary_that_hands_over_stays_until_its_successor_has_a_majority)
 {
-    (void)state;
     start(3);
     stop("2");
     lab_node(lab, 3)->pg.promote_ms = 8000;
@@ -172,9 +164,8 @@ static void test_a_primary_that_hands_over_stays_until_its_successor_has_a_major
     assert_serves_on(3);
 }
 
-static void test_a_voter_that_has_just_come_back_need_not_wait_for_a_long_round(void **state)
+TEST(test_a_voter_that_has_just_come_back_need_not_wait_for_a_long_round)
 {
-    (void)state;
     start_with(3, HA_SYNC_OFF, 100000);
     stop("23");
     lab_run_long(lab, 10500); /* It misses a round. */
@@ -191,9 +182,8 @@ static bool second_has_a_vote(const struct lab *any)
 }
 
 /* Rule 25: its lease was not given by a majority of the voters that it has now. */
-static void test_no_vote_is_taken_before_a_new_voter_has_answered(void **state)
+TEST(test_no_vote_is_taken_before_a_new_voter_has_answered)
 {
-    (void)state;
     start(3);
     stop("23");
     lab_run(lab, 1000);
@@ -209,9 +199,8 @@ static void test_no_vote_is_taken_before_a_new_voter_has_answered(void **state)
     assert_voters("12");
 }
 
-static void test_a_learner_that_leaves_gets_no_vote(void **state)
+TEST(test_a_learner_that_leaves_gets_no_vote)
 {
-    (void)state;
     start(3);
     stop("3");
     lab_local(lab, 2, HA_LOCAL_LEAVE, 0);
@@ -220,9 +209,8 @@ static void test_a_learner_that_leaves_gets_no_vote(void **state)
     assert_voters("1");
 }
 
-static void test_a_node_that_is_not_released_ends_after_eight_seconds(void **state)
+TEST(test_a_node_that_is_not_released_ends_after_eight_seconds)
 {
-    (void)state;
     start(3);
     lab->log_stalled = true;
     lab_step(lab);
@@ -230,18 +218,16 @@ static void test_a_node_that_is_not_released_ends_after_eight_seconds(void **sta
     assert_voters("123");
 }
 
-static void test_a_node_without_a_majority_does_not_wait(void **state)
+TEST(test_a_node_without_a_majority_does_not_wait)
 {
-    (void)state;
     start(3);
     lab_power_off(lab, 1);
     lab_power_off(lab, 2);
     assert_in_range(stop("3"), 0, SOON_MS);
 }
 
-static void test_no_vote_is_taken_in_a_pause(void **state)
+TEST(test_no_vote_is_taken_in_a_pause)
 {
-    (void)state;
     start(3);
     lab->dynamic.pause = true;
     for (uint64_t id = 1; id <= 3; id++) {
@@ -254,9 +240,8 @@ static void test_no_vote_is_taken_in_a_pause(void **state)
     assert_serves_on(PRIMARY);
 }
 
-static void test_a_member_that_is_too_old_gets_its_vote_back(void **state)
+TEST(test_a_member_that_is_too_old_gets_its_vote_back)
 {
-    (void)state;
     start(3);
     (void)stop("2");
     (void)stop("3");
@@ -270,9 +255,8 @@ static void test_a_member_that_is_too_old_gets_its_vote_back(void **state)
     assert_voters("123");
 }
 
-static void test_the_stored_level_of_a_lost_member_keeps_no_vote_from_being_taken(void **state)
+TEST(test_the_stored_level_of_a_lost_member_keeps_no_vote_from_being_taken)
 {
-    (void)state;
     start(3);
     lab_node(lab, 3)->old_version = "0.1.0";
     lab_run(lab, 2000);
@@ -283,9 +267,8 @@ static void test_the_stored_level_of_a_lost_member_keeps_no_vote_from_being_take
     assert_voters("1");
 }
 
-static void test_a_slow_primary_keeps_its_lease_while_all_nodes_stop(void **state)
+TEST(test_a_slow_primary_keeps_its_lease_while_all_nodes_stop)
 {
-    (void)state;
     for (uint64_t leader = 1; leader <= 2; leader++) {
         start(3);
         lab_node(lab, PRIMARY)->pg.prepare_ms = 10000;
@@ -297,9 +280,8 @@ static void test_a_slow_primary_keeps_its_lease_while_all_nodes_stop(void **stat
     }
 }
 
-static void test_the_replicas_wait_for_the_last_primary(void **state)
+TEST(test_the_replicas_wait_for_the_last_primary)
 {
-    (void)state;
     start(3);
     stop("23");
     assert_in_range(stop("1"), 0, SOON_MS);
@@ -321,9 +303,8 @@ static void test_the_replicas_wait_for_the_last_primary(void **state)
 }
 
 /* A start as a standby would empty its unlogged tables. */
-static void test_the_last_primary_starts_without_a_recovery(void **state)
+TEST(test_the_last_primary_starts_without_a_recovery)
 {
-    (void)state;
     start_with(3, HA_SYNC_QUORUM, 2000);
     stop("23");
     stop("1");
@@ -334,9 +315,8 @@ static void test_the_last_primary_starts_without_a_recovery(void **state)
     assert_false(lab_cluster(lab)->last.promotes);
 }
 
-static void test_the_last_primary_goes_before_a_replica_that_has_all_its_wal(void **state)
+TEST(test_the_last_primary_goes_before_a_replica_that_has_all_its_wal)
 {
-    (void)state;
     start(3);
     lab->write_bytes = 0;
     stop("23");
@@ -350,11 +330,10 @@ static void test_the_last_primary_goes_before_a_replica_that_has_all_its_wal(voi
 }
 
 /* Rule 34: the replicas have more of this timeline. */
-static void test_an_old_copy_of_the_last_primary_begins_a_new_timeline(void **state)
+TEST(test_an_old_copy_of_the_last_primary_begins_a_new_timeline)
 {
     struct lab_pg *pg;
 
-    (void)state;
     start(3);
     stop("23");
     stop("1");
@@ -375,9 +354,8 @@ static void test_an_old_copy_of_the_last_primary_begins_a_new_timeline(void **st
     assert_int_not_equal(pg->timeline, 1);
 }
 
-static void test_a_primary_that_leaves_gets_the_leadership_if_its_leader_leaves_too(void **state)
+TEST(test_a_primary_that_leaves_gets_the_leadership_if_its_leader_leaves_too)
 {
-    (void)state;
     start(3);
     lab_node(lab, PRIMARY)->pg.prepare_ms = 10000;
     lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 0);
@@ -412,7 +390,7 @@ static void play(const char *script)
 }
 
 /* Rules 40 to 42. */
-static void test_who_serves_and_who_votes_after_stops_and_starts(void **state)
+TEST(test_who_serves_and_who_votes_after_stops_and_starts)
 {
     static const struct {
         uint32_t count;
@@ -438,7 +416,6 @@ static void test_who_serves_and_who_votes_after_stops_and_starts(void **state)
         {5, "-12345 +345",    "345", "12345"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
             start_with(cases[i].count, mode, 2000);
@@ -451,9 +428,8 @@ static void test_who_serves_and_who_votes_after_stops_and_starts(void **state)
     }
 }
 
-static void test_those_that_are_heard_get_their_votes_before_the_absent_ones(void **state)
+TEST(test_those_that_are_heard_get_their_votes_before_the_absent_ones)
 {
-    (void)state;
     start(5);
     stop("2345");
     lab_daemon_starts(lab, 2);
@@ -468,9 +444,8 @@ static void test_those_that_are_heard_get_their_votes_before_the_absent_ones(voi
     assert_voters("12345");
 }
 
-static void test_a_node_that_wants_no_vote_gets_none_when_the_votes_return(void **state)
+TEST(test_a_node_that_wants_no_vote_gets_none_when_the_votes_return)
 {
-    (void)state;
     lab = lab_new(4);
     lab_daemon_dies(lab, 4);
     lab_node(lab, 4)->settings.novote = lab_node(lab, 4)->is_learner = true;
@@ -482,9 +457,8 @@ static void test_a_node_that_wants_no_vote_gets_none_when_the_votes_return(void 
 }
 
 /* Rule 41. */
-static void test_a_shutdown_takes_no_votes_and_leaves_all_wal_on_the_replicas(void **state)
+TEST(test_a_shutdown_takes_no_votes_and_leaves_all_wal_on_the_replicas)
 {
-    (void)state;
     for (uint64_t late_ms = 0; late_ms <= 2500; late_ms += 1250) {
         start(3);
         lab_local(lab, 2, HA_LOCAL_LEAVE, 0);
@@ -502,9 +476,8 @@ static void test_a_shutdown_takes_no_votes_and_leaves_all_wal_on_the_replicas(vo
     }
 }
 
-static void test_a_primary_whose_successor_would_be_alone_waits_for_a_shutdown(void **state)
+TEST(test_a_primary_whose_successor_would_be_alone_waits_for_a_shutdown)
 {
-    (void)state;
     start(3);
     stop("3");
     lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 0);
@@ -515,9 +488,8 @@ static void test_a_primary_whose_successor_would_be_alone_waits_for_a_shutdown(v
     assert_voters("123");
 }
 
-static void test_after_a_shutdown_no_node_is_chosen_that_lacks_some_wal(void **state)
+TEST(test_after_a_shutdown_no_node_is_chosen_that_lacks_some_wal)
 {
-    (void)state;
     start(3);
     lab->write_bytes = 1; /* So the lag alone would allow it. */
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
@@ -528,9 +500,8 @@ static void test_after_a_shutdown_no_node_is_chosen_that_lacks_some_wal(void **s
 }
 
 /* Nobody waits for a release any more. */
-static void test_a_primary_that_has_taken_some_votes_takes_the_rest(void **state)
+TEST(test_a_primary_that_has_taken_some_votes_takes_the_rest)
 {
-    (void)state;
     start(5);
     for (uint64_t id = 3; id <= 5; id++) {
         lab_daemon_dies(lab, id);
@@ -538,41 +509,4 @@ static void test_a_primary_that_has_taken_some_votes_takes_the_rest(void **state
     }
     assert_serves_on(PRIMARY);
     assert_voters("1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_primary_that_leaves_gets_the_leadership_if_its_leader_leaves_too),
-        cmocka_unit_test(test_the_first_stop_changes_nothing),
-        cmocka_unit_test(test_the_primary_serves_alone_and_returns_the_votes),
-        cmocka_unit_test(test_the_forecast_does_not_count_on_a_voter_that_has_just_left),
-        cmocka_unit_test(test_two_that_stop_together_are_not_both_the_first),
-        cmocka_unit_test(test_it_does_not_matter_why_a_voter_is_absent),
-        cmocka_unit_test(test_all_votes_are_taken_when_a_stop_costs_the_majority),
-        cmocka_unit_test(test_a_witness_waits_for_its_release),
-        cmocka_unit_test(test_a_primary_that_hands_over_stays_until_its_successor_has_a_majority),
-        cmocka_unit_test(test_a_voter_that_has_just_come_back_need_not_wait_for_a_long_round),
-        cmocka_unit_test(test_no_vote_is_taken_before_a_new_voter_has_answered),
-        cmocka_unit_test(test_a_learner_that_leaves_gets_no_vote),
-        cmocka_unit_test(test_a_node_that_is_not_released_ends_after_eight_seconds),
-        cmocka_unit_test(test_a_node_without_a_majority_does_not_wait),
-        cmocka_unit_test(test_no_vote_is_taken_in_a_pause),
-        cmocka_unit_test(test_a_member_that_is_too_old_gets_its_vote_back),
-        cmocka_unit_test(test_the_stored_level_of_a_lost_member_keeps_no_vote_from_being_taken),
-        cmocka_unit_test(test_a_slow_primary_keeps_its_lease_while_all_nodes_stop),
-        cmocka_unit_test(test_the_replicas_wait_for_the_last_primary),
-        cmocka_unit_test(test_the_last_primary_starts_without_a_recovery),
-        cmocka_unit_test(test_the_last_primary_goes_before_a_replica_that_has_all_its_wal),
-        cmocka_unit_test(test_an_old_copy_of_the_last_primary_begins_a_new_timeline),
-        cmocka_unit_test(test_who_serves_and_who_votes_after_stops_and_starts),
-        cmocka_unit_test(test_those_that_are_heard_get_their_votes_before_the_absent_ones),
-        cmocka_unit_test(test_a_node_that_wants_no_vote_gets_none_when_the_votes_return),
-        cmocka_unit_test(test_a_shutdown_takes_no_votes_and_leaves_all_wal_on_the_replicas),
-        cmocka_unit_test(test_a_primary_whose_successor_would_be_alone_waits_for_a_shutdown),
-        cmocka_unit_test(test_after_a_shutdown_no_node_is_chosen_that_lacks_some_wal),
-        cmocka_unit_test(test_a_primary_that_has_taken_some_votes_takes_the_rest),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

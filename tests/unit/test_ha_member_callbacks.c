@@ -10,16 +10,16 @@
 static struct lab *lab;
 static struct ha *ha;
 
-static int start(void **state)
+static void start(void)
 {
-    (void)state;
     lab = lab_new(1);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 1000);
     assert_string_equal(lab_node(lab, 1)->callbacks, "start primary");
     ha = lab_node(lab, 1)->ha;
-    return 0;
 }
+
+AROUND_EACH_TEST(start, NULL);
 
 static enum pg_callback tick(void)
 {
@@ -36,27 +36,25 @@ static void assert_told_once(enum pg_callback callback, const char *role)
     assert_int_equal(tick(), PG_CALLBACK_NONE);
 }
 
-static void test_a_freeze_is_a_stop_and_a_thaw_is_a_start(void **state)
+TEST(test_a_freeze_is_a_stop_and_a_thaw_is_a_start)
 {
-    (void)state;
     ha->facts.freeze.is_frozen = true;
     assert_told_once(PG_CALLBACK_STOP, "primary");
     ha->facts.freeze.is_frozen = false;
     assert_told_once(PG_CALLBACK_START, "primary");
 }
 
-static void test_a_restart_that_has_not_begun_hides_neither(void **state)
+TEST(test_a_restart_that_has_not_begun_hides_neither)
 {
     ha->restart.wanted = true;
     ha->restart.start_id = ha->facts.start_id;
-    test_a_freeze_is_a_stop_and_a_thaw_is_a_start(state);
+    test_a_freeze_is_a_stop_and_a_thaw_is_a_start();
     ha->facts.run = PG_RUN_STOPPED;
     assert_int_equal(tick(), PG_CALLBACK_NONE);
 }
 
-static void test_the_kill_of_a_frozen_server_is_no_second_stop(void **state)
+TEST(test_the_kill_of_a_frozen_server_is_no_second_stop)
 {
-    (void)state;
     ha->facts.freeze.is_frozen = true;
     assert_told_once(PG_CALLBACK_STOP, "primary");
     ha->facts.freeze.is_frozen = false;
@@ -66,15 +64,4 @@ static void test_the_kill_of_a_frozen_server_is_no_second_stop(void **state)
     ha->facts.start_id++;
     ha->facts.in_recovery = true;
     assert_told_once(PG_CALLBACK_ROLE_CHANGE, "replica");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_a_freeze_is_a_stop_and_a_thaw_is_a_start, start),
-        cmocka_unit_test_setup(test_a_restart_that_has_not_begun_hides_neither, start),
-        cmocka_unit_test_setup(test_the_kill_of_a_frozen_server_is_no_second_stop, start),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,11 +46,10 @@ static const char *problem(uint64_t id)
     return view.members[id - 1].problem;
 }
 
-static void test_a_tagged_replica_streams_from_the_other_one(void **state)
+TEST(test_a_tagged_replica_streams_from_the_other_one)
 {
     static struct ha_view view;
 
-    (void)state;
     running(4);
     lab->write_bytes = 100;
     tag(3, "n2");
@@ -68,9 +67,8 @@ static void test_a_tagged_replica_streams_from_the_other_one(void **state)
     assert_int_equal(upstream(3), PRIMARY);
 }
 
-static void test_without_the_other_one_it_streams_from_the_primary(void **state)
+TEST(test_without_the_other_one_it_streams_from_the_primary)
 {
-    (void)state;
     running(3);
     tag(3, "n2");
     lab_run(lab, 5000);
@@ -84,9 +82,8 @@ static void test_without_the_other_one_it_streams_from_the_primary(void **state)
 }
 
 /* It is connected to the other one, which has removed what it needs. The primary has it. */
-static void test_a_replica_that_gets_nothing_goes_back_to_the_primary(void **state)
+TEST(test_a_replica_that_gets_nothing_goes_back_to_the_primary)
 {
-    (void)state;
     running(3);
     tag(3, "n2");
     lab_run(lab, 5000);
@@ -109,11 +106,10 @@ static const char *trouble_of(const struct ha *ha)
     return found_text(&found);
 }
 
-static void test_a_replica_without_a_stream_says_that_it_waits_for_the_archive(void **state)
+TEST(test_a_replica_without_a_stream_says_that_it_waits_for_the_archive)
 {
     struct ha *ha;
 
-    (void)state;
     running(3);
     lab_run(lab, 12000);
     ha = lab_node(lab, 3)->ha;
@@ -123,7 +119,7 @@ static void test_a_replica_without_a_stream_says_that_it_waits_for_the_archive(v
     assert_non_null(strstr(trouble_of(ha), "the archive has a gap: reinit this replica"));
 }
 
-static void test_a_tag_that_cannot_be_followed_is_explained(void **state)
+TEST(test_a_tag_that_cannot_be_followed_is_explained)
 {
     static const struct {
         const char *tag2;
@@ -137,7 +133,6 @@ static void test_a_tag_that_cannot_be_followed_is_explained(void **state)
         {"",   "n1", "",                                   ""                                      },
     };
 
-    (void)state;
     running(3);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         tag(2, cases[i].tag2);
@@ -151,11 +146,10 @@ static void test_a_tag_that_cannot_be_followed_is_explained(void **state)
     }
 }
 
-static void test_a_replica_that_streams_for_want_of_an_archive_says_so(void **state)
+TEST(test_a_replica_that_streams_for_want_of_an_archive_says_so)
 {
     struct ha *ha = NULL;
 
-    (void)state;
     running(3);
     ha = lab_node(lab, 3)->ha;
     ha->settings.nostream = true;
@@ -172,9 +166,8 @@ static bool another_serves(const struct lab *any)
 }
 
 /* The tag then means nothing, and those below it follow it as every replica does. */
-static void test_a_tagged_replica_can_take_over(void **state)
+TEST(test_a_tagged_replica_can_take_over)
 {
-    (void)state;
     running(3);
     lab->write_bytes = 100;
     tag(3, "n2");
@@ -209,11 +202,10 @@ static void begin_pause(void)
         });
 }
 
-static void test_in_a_pause_it_goes_round_the_other_one_and_restarts_for_no_slot(void **state)
+TEST(test_in_a_pause_it_goes_round_the_other_one_and_restarts_for_no_slot)
 {
     uint64_t starts;
 
-    (void)state;
     running(3);
     tag(3, "n2");
     begin_pause();
@@ -228,9 +220,8 @@ static void test_in_a_pause_it_goes_round_the_other_one_and_restarts_for_no_slot
     assert_int_equal(lab_node(lab, 3)->pg.start_count, starts);
 }
 
-static void test_commits_do_not_wait_for_a_replica_of_a_replica(void **state)
+TEST(test_commits_do_not_wait_for_a_replica_of_a_replica)
 {
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.sync_mode = HA_SYNC_QUORUM;
     lab->dynamic.sync_node_count = 2;
@@ -249,11 +240,10 @@ static bool is_synchronous(uint64_t id)
     return sync_waits_for(lab_node(lab, PRIMARY)->ha, id);
 }
 
-static void test_commits_wait_for_a_tagged_replica_that_streams_from_the_primary(void **state)
+TEST(test_commits_wait_for_a_tagged_replica_that_streams_from_the_primary)
 {
     static const char *const names[] = {"n1", "n2", "n3", "nobody"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         const bool names_replica = text_equal(names[i], "n2");
 
@@ -276,11 +266,10 @@ static void test_commits_wait_for_a_tagged_replica_that_streams_from_the_primary
     }
 }
 
-static void test_a_replica_without_a_stream_takes_the_new_address_of_its_upstream(void **state)
+TEST(test_a_replica_without_a_stream_takes_the_new_address_of_its_upstream)
 {
     struct lab_node *replica;
 
-    (void)state;
     running(3);
     replica = lab_node(lab, 2);
     lab_node(lab, PRIMARY)->ha->settings.member.pg_port = 5433;
@@ -290,23 +279,4 @@ static void test_a_replica_without_a_stream_takes_the_new_address_of_its_upstrea
     lab_run(lab, TTL_MS);
     assert_int_equal(replica->ha->done.followed.port, 5433);
     assert_int_equal(lab_cluster(lab)->epoch, 1);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_tagged_replica_streams_from_the_other_one),
-        cmocka_unit_test(test_without_the_other_one_it_streams_from_the_primary),
-        cmocka_unit_test(test_a_replica_that_gets_nothing_goes_back_to_the_primary),
-        cmocka_unit_test(test_a_replica_without_a_stream_says_that_it_waits_for_the_archive),
-        cmocka_unit_test(test_a_tag_that_cannot_be_followed_is_explained),
-        cmocka_unit_test(test_a_replica_that_streams_for_want_of_an_archive_says_so),
-        cmocka_unit_test(test_a_tagged_replica_can_take_over),
-        cmocka_unit_test(test_in_a_pause_it_goes_round_the_other_one_and_restarts_for_no_slot),
-        cmocka_unit_test(test_commits_do_not_wait_for_a_replica_of_a_replica),
-        cmocka_unit_test(test_commits_wait_for_a_tagged_replica_that_streams_from_the_primary),
-        cmocka_unit_test(test_a_replica_without_a_stream_takes_the_new_address_of_its_upstream),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

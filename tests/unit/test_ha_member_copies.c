@@ -31,12 +31,11 @@ static void wish(uint64_t id)
     lab_node(lab, id)->pg.facts.slots_wait = true;
 }
 
-static void test_replicas_restart_one_after_the_other(void **state)
+TEST(test_replicas_restart_one_after_the_other)
 {
     uint64_t before[4];
     uint32_t away = 0;
 
-    (void)state;
     running(3);
     for (uint64_t id = 1; id <= 3; id++) {
         before[id] = starts(id);
@@ -69,12 +68,11 @@ static bool is_reported(uint64_t id, enum finding_code code)
     return findings_find(&ha_known_status(lab_node(lab, PRIMARY)->ha, id)->findings, code, NULL);
 }
 
-static void test_a_restart_waits_without_a_limit_until_another_candidate_has_caught_up(void **state)
+TEST(test_a_restart_waits_without_a_limit_until_another_candidate_has_caught_up)
 {
     struct lab_pg *other;
     uint64_t before;
 
-    (void)state;
     running(3);
     other = &lab_node(lab, 2)->pg;
     other->gets_no_wal = true;
@@ -123,9 +121,8 @@ static bool do_all_standbys_stream(void)
 }
 
 /* Each replica needs 100 s to stream again. */
-static void test_commits_always_have_a_replica_while_both_restart(void **state)
+TEST(test_commits_always_have_a_replica_while_both_restart)
 {
-    (void)state;
     for (uint32_t mode = HA_SYNC_ON; mode <= HA_SYNC_QUORUM; mode++) {
         uint64_t before[4];
         uint64_t back_ms[4] = {0};
@@ -152,11 +149,10 @@ static void test_commits_always_have_a_replica_while_both_restart(void **state)
     }
 }
 
-static void test_only_a_switchover_restarts_the_only_synchronous_replica(void **state)
+TEST(test_only_a_switchover_restarts_the_only_synchronous_replica)
 {
     uint64_t before;
 
-    (void)state;
     running_synchronously(2, HA_SYNC_QUORUM);
     before = starts(2);
     lab_node(lab, 2)->pg.facts.slots_unready = true;
@@ -173,11 +169,10 @@ static void test_only_a_switchover_restarts_the_only_synchronous_replica(void **
     assert_int_equal(lab_primary(lab), 2);
 }
 
-static void test_restarts_that_do_not_help_become_rare(void **state)
+TEST(test_restarts_that_do_not_help_become_rare)
 {
     uint64_t before;
 
-    (void)state;
     running(2);
     before = starts(2);
     for (uint32_t i = 0; i < 600; i++) {
@@ -205,11 +200,10 @@ static void tag(uint64_t id, bool nofailover, const char *replicatefrom)
     lab_run(lab, 5000);
 }
 
-static void test_a_nofailover_replica_restarts_only_for_a_candidate_behind_it(void **state)
+TEST(test_a_nofailover_replica_restarts_only_for_a_candidate_behind_it)
 {
     uint64_t before[2];
 
-    (void)state;
     running(3);
     tag(2, true, "");
     before[0] = starts(2);
@@ -225,11 +219,10 @@ static void test_a_nofailover_replica_restarts_only_for_a_candidate_behind_it(vo
     assert_int_equal(starts(2), before[0] + 1);
 }
 
-static void test_a_candidate_does_not_wait_for_a_nofailover_replica_that_is_away(void **state)
+TEST(test_a_candidate_does_not_wait_for_a_nofailover_replica_that_is_away)
 {
     uint64_t before;
 
-    (void)state;
     running(3);
     tag(2, true, "");
     lab_node(lab, 2)->pg.gets_no_wal = true;
@@ -241,12 +234,11 @@ static void test_a_candidate_does_not_wait_for_a_nofailover_replica_that_is_away
     assert_int_equal(starts(3), before + 1);
 }
 
-static void test_no_replica_restarts_in_a_pause(void **state)
+TEST(test_no_replica_restarts_in_a_pause)
 {
     static const char pause[] = "{\"pause\":true}";
     uint64_t before;
 
-    (void)state;
     running(3);
     lab->dynamic.pause = true;
     lab_ask(
@@ -272,12 +264,10 @@ static void lack_copies(uint64_t id)
 }
 
 /* n2 would go first, but the switchover keeps it from that. */
-static void test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_waits_for(
-    void **state)
+TEST(test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_waits_for)
 {
     uint64_t before[2];
 
-    (void)state;
     running(3);
     before[0] = starts(2);
     before[1] = starts(3);
@@ -295,9 +285,8 @@ static void test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_w
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_a_late_slot_ranks_a_replica_lower_and_refuses_no_switchover(void **state)
+TEST(test_a_late_slot_ranks_a_replica_lower_and_refuses_no_switchover)
 {
-    (void)state;
     for (uint64_t to = 0; to <= 2; to += 2) {
         running(3);
         lab_node(lab, 2)->pg.facts.slots_late = true;
@@ -308,11 +297,10 @@ static void test_a_late_slot_ranks_a_replica_lower_and_refuses_no_switchover(voi
     }
 }
 
-static void test_no_replica_restarts_during_a_switchover_that_can_go_on(void **state)
+TEST(test_no_replica_restarts_during_a_switchover_that_can_go_on)
 {
     uint64_t before;
 
-    (void)state;
     running(3);
     before = starts(2);
     lab_node(lab, PRIMARY)->pg.prepare_ms = 6000;
@@ -332,11 +320,10 @@ static void assert_told(uint64_t id, const char *words)
     assert_non_null(strstr(view.members[id - 1].problem, words));
 }
 
-static void test_people_read_of_a_missing_copy_and_of_the_restart_for_it(void **state)
+TEST(test_people_read_of_a_missing_copy_and_of_the_restart_for_it)
 {
     uint64_t before;
 
-    (void)state;
     running(3);
     lab_run(lab, 10000);
     before = starts(2);
@@ -362,11 +349,10 @@ static bool is_promoting(const struct lab *cluster)
            cluster->nodes[2].pg.action.kind == PG_ACTION_PROMOTE;
 }
 
-static void test_the_next_primary_knows_which_slots_a_dead_one_never_made(void **state)
+TEST(test_the_next_primary_knows_which_slots_a_dead_one_never_made)
 {
     const struct pg_action *action;
 
-    (void)state;
     running(3);
     lab_node(lab, PRIMARY)->pg.facts.unmade_slots = (struct pg_unmade_slots){
         .names_crc = 7, .bits = {0, 0, 0, 4}
@@ -378,27 +364,4 @@ static void test_the_next_primary_knows_which_slots_a_dead_one_never_made(void *
     action = action->kind == PG_ACTION_PROMOTE ? action : &lab_node(lab, 3)->pg.action;
     assert_int_equal(action->unmade_slots.names_crc, 7);
     assert_int_equal(action->unmade_slots.bits[3], 4);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_replicas_restart_one_after_the_other),
-        cmocka_unit_test(
-            test_a_restart_waits_without_a_limit_until_another_candidate_has_caught_up),
-        cmocka_unit_test(test_commits_always_have_a_replica_while_both_restart),
-        cmocka_unit_test(test_only_a_switchover_restarts_the_only_synchronous_replica),
-        cmocka_unit_test(test_restarts_that_do_not_help_become_rare),
-        cmocka_unit_test(test_a_nofailover_replica_restarts_only_for_a_candidate_behind_it),
-        cmocka_unit_test(test_a_candidate_does_not_wait_for_a_nofailover_replica_that_is_away),
-        cmocka_unit_test(test_no_replica_restarts_in_a_pause),
-        cmocka_unit_test(
-            test_the_candidate_of_a_switchover_restarts_for_the_copies_that_it_waits_for),
-        cmocka_unit_test(test_a_late_slot_ranks_a_replica_lower_and_refuses_no_switchover),
-        cmocka_unit_test(test_no_replica_restarts_during_a_switchover_that_can_go_on),
-        cmocka_unit_test(test_people_read_of_a_missing_copy_and_of_the_restart_for_it),
-        cmocka_unit_test(test_the_next_primary_knows_which_slots_a_dead_one_never_made),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,15 +18,15 @@
 
 static struct lab *lab;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 2 * TTL_MS);
     assert_int_equal(lab_primary(lab), PRIMARY);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static struct lab_pg *pg(void)
 {
@@ -116,12 +116,11 @@ static void withdraw(uint64_t id)
 
 /* --- Before the stop. --- */
 
-static void test_a_primary_serves_while_its_checkpoint_takes_a_minute(void **state)
+TEST(test_a_primary_serves_while_its_checkpoint_takes_a_minute)
 {
     const struct cluster_outcome *outcome;
     uint64_t lsn;
 
-    (void)state;
     pg()->prepare_ms = 60000;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_prepared, 100);
@@ -140,9 +139,8 @@ static void test_a_primary_serves_while_its_checkpoint_takes_a_minute(void **sta
     assert_int_equal(lab_node(lab, 2)->replies[0].code, 200);
 }
 
-static void test_a_checkpoint_that_hangs_holds_up_a_stop_for_five_minutes(void **state)
+TEST(test_a_checkpoint_that_hangs_holds_up_a_stop_for_five_minutes)
 {
-    (void)state;
     pg()->prepare_ms = 100 * (uint64_t)HA_PREPARE_STOP_MS;
     lab_local(lab, PRIMARY, HA_LOCAL_RESTART, 9);
     lab_until(lab, is_prepared, 100);
@@ -152,9 +150,8 @@ static void test_a_checkpoint_that_hangs_holds_up_a_stop_for_five_minutes(void *
     assert_was_planned();
 }
 
-static void test_a_switchover_that_is_withdrawn_stops_nothing(void **state)
+TEST(test_a_switchover_that_is_withdrawn_stops_nothing)
 {
-    (void)state;
     pg()->prepare_ms = 10000;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_prepared, 100);
@@ -169,9 +166,8 @@ static void test_a_switchover_that_is_withdrawn_stops_nothing(void **state)
     assert_was_planned();
 }
 
-static void test_a_preparation_has_as_long_as_it_moves_on(void **state)
+TEST(test_a_preparation_has_as_long_as_it_moves_on)
 {
-    (void)state;
     pg()->prepare_ms = 100 * (uint64_t)HA_PREPARE_STOP_MS;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_prepared, 100);
@@ -180,9 +176,8 @@ static void test_a_preparation_has_as_long_as_it_moves_on(void **state)
     assert_serves_for(20000);
 }
 
-static void test_a_withdrawn_switchover_ends_its_preparation(void **state)
+TEST(test_a_withdrawn_switchover_ends_its_preparation)
 {
-    (void)state;
     pg()->prepare_ms = 60000;
     text_copy_cut(pg()->facts.preparing, sizeof pg()->facts.preparing, "a checkpoint");
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
@@ -192,9 +187,8 @@ static void test_a_withdrawn_switchover_ends_its_preparation(void **state)
     assert_false(is_prepared(lab));
 }
 
-static void test_a_lost_candidate_ends_its_preparation(void **state)
+TEST(test_a_lost_candidate_ends_its_preparation)
 {
-    (void)state;
     pg()->prepare_ms = 60000;
     text_copy_cut(pg()->facts.preparing, sizeof pg()->facts.preparing, "a checkpoint");
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
@@ -204,9 +198,8 @@ static void test_a_lost_candidate_ends_its_preparation(void **state)
     assert_false(is_prepared(lab));
 }
 
-static void test_the_node_that_was_prepared_takes_over(void **state)
+TEST(test_the_node_that_was_prepared_takes_over)
 {
-    (void)state;
     lab_node(lab, CANDIDATE)->settings.failover_priority = 5;
     lab_daemon_dies(lab, CANDIDATE);
     lab_daemon_starts(lab, CANDIDATE);
@@ -221,23 +214,21 @@ static void test_the_node_that_was_prepared_takes_over(void **state)
     assert_int_equal(lab_primary(lab), 2);
 }
 
-static void test_no_failover_waits_for_a_cache(void **state)
+TEST(test_no_failover_waits_for_a_cache)
 {
     struct command failover = {
         .kind = COMMAND_REQUEST_SET,
         .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = SWITCHOVER, .to = CANDIDATE},
     };
 
-    (void)state;
     lab_ask(lab, 2, &failover);
     lab_until(lab, is_prepared, 100);
     assert_int_equal(pg()->action.successor.node, 0);
 }
 
 /* Its status still says that it streams: it is a second old. */
-static void test_a_primary_stops_only_when_its_wal_gets_to_the_candidate(void **state)
+TEST(test_a_primary_stops_only_when_its_wal_gets_to_the_candidate)
 {
-    (void)state;
     pg()->prepare_ms = 1000;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_prepared, 100);
@@ -249,9 +240,8 @@ static void test_a_primary_stops_only_when_its_wal_gets_to_the_candidate(void **
     assert_was_planned();
 }
 
-static void test_a_checkpoint_holds_up_no_failover(void **state)
+TEST(test_a_checkpoint_holds_up_no_failover)
 {
-    (void)state;
     pg()->prepare_ms = 60000;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_prepared, 100);
@@ -262,9 +252,8 @@ static void test_a_checkpoint_holds_up_no_failover(void **state)
     lab_until(lab, lab_all_is_well, 5000);
 }
 
-static void test_a_checkpoint_holds_up_nobody_when_postgresql_dies(void **state)
+TEST(test_a_checkpoint_holds_up_nobody_when_postgresql_dies)
 {
-    (void)state;
     pg()->prepare_ms = 60000;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_prepared, 100);
@@ -275,11 +264,10 @@ static void test_a_checkpoint_holds_up_nobody_when_postgresql_dies(void **state)
 
 /* It could reach nobody, and had its grant revoked; then it was heard again before its lease ended.
  */
-static void test_a_primary_that_is_granted_again_takes_the_grant_at_once(void **state)
+TEST(test_a_primary_that_is_granted_again_takes_the_grant_at_once)
 {
     const uint64_t start_id = pg()->facts.start_id;
 
-    (void)state;
     pg()->prepare_ms = 60000;
     lab_local(lab, PRIMARY, HA_LOCAL_RESTART, 9);
     lab_until(lab, is_prepared, 100);
@@ -295,9 +283,8 @@ static void test_a_primary_that_is_granted_again_takes_the_grant_at_once(void **
     lab_until(lab, is_prepared, 100); /* The restart is still wanted. */
 }
 
-static void test_settings_are_read_after_the_checkpoint(void **state)
+TEST(test_settings_are_read_after_the_checkpoint)
 {
-    (void)state;
     pg()->prepare_ms = 10000;
     lab_local(lab, PRIMARY, HA_LOCAL_RESTART, 9);
     lab_until(lab, is_prepared, 100);
@@ -307,9 +294,8 @@ static void test_settings_are_read_after_the_checkpoint(void **state)
     lab_until(lab, next_epoch_serves, 2000);
 }
 
-static void test_a_primary_whose_daemon_leaves_has_its_checkpoint(void **state)
+TEST(test_a_primary_whose_daemon_leaves_has_its_checkpoint)
 {
-    (void)state;
     pg()->prepare_ms = 60000;
     lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 0);
     lab_until(lab, is_prepared, 100);
@@ -338,26 +324,26 @@ static void begin_switchover(bool is_patient, uint64_t scheduled_ms)
     lab_run(lab, 1000);
 }
 
-static void test_a_switchover_is_prepared_within_the_time_of_its_caller(void **state)
+TEST(test_a_switchover_is_prepared_within_the_time_of_its_caller)
 {
     const uint64_t asked_ms = lab->now_ms;
 
     begin_switchover(false, 0);
     assert_in_range(pg()->action.until_ms, asked_ms + 12000, asked_ms + 12100);
-    (void)set_up(state);
+    set_up();
     begin_switchover(true, 0);
     assert_int_equal(pg()->action.until_ms, 0);
-    (void)set_up(state);
+    set_up();
     begin_switchover(false, lab->now_ms + 1000);
     assert_int_equal(pg()->action.until_ms, 0);
 }
 
-static void test_a_daemon_that_leaves_shortens_the_preparation_of_a_switchover(void **state)
+TEST(test_a_daemon_that_leaves_shortens_the_preparation_of_a_switchover)
 {
     uint64_t told_ms;
 
     for (int is_patient = 0; is_patient <= 1; is_patient++) {
-        (void)set_up(state);
+        set_up();
         begin_switchover(is_patient != 0, 0);
         told_ms = lab->now_ms;
         lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 0);
@@ -366,9 +352,8 @@ static void test_a_daemon_that_leaves_shortens_the_preparation_of_a_switchover(v
     }
 }
 
-static void test_a_second_signal_ends_the_preparation_unless_it_is_an_echo(void **state)
+TEST(test_a_second_signal_ends_the_preparation_unless_it_is_an_echo)
 {
-    (void)state;
     pg()->prepare_ms = 60000;
     text_copy_cut(pg()->facts.preparing, sizeof pg()->facts.preparing, "a checkpoint");
     lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 0);
@@ -382,9 +367,8 @@ static void test_a_second_signal_ends_the_preparation_unless_it_is_an_echo(void 
 
 /* --- The stop. --- */
 
-static void test_a_stop_that_takes_long_keeps_its_lease(void **state)
+TEST(test_a_stop_that_takes_long_keeps_its_lease)
 {
-    (void)state;
     pg()->stop_ms = 25000; /* A far replica fetches WAL, say. */
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_stopped, 100);
@@ -395,7 +379,7 @@ static void test_a_stop_that_takes_long_keeps_its_lease(void **state)
     assert_true(pg()->facts.shut_down_cleanly);
 }
 
-static void test_a_stop_that_takes_too_long_is_made_an_immediate_one(void **state)
+TEST(test_a_stop_that_takes_too_long_is_made_an_immediate_one)
 {
     static const struct {
         uint64_t setting_ms;
@@ -407,7 +391,7 @@ static void test_a_stop_that_takes_too_long_is_made_an_immediate_one(void **stat
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        (void)set_up(state);
+        set_up();
         lab->dynamic.primary_stop_timeout_ms = cases[i].setting_ms;
         lab_node(lab, PRIMARY)->ha->dynamic = lab->dynamic;
         lab->write_bytes = 0; /* What the candidate lacks it does not get any more. */
@@ -422,9 +406,8 @@ static void test_a_stop_that_takes_too_long_is_made_an_immediate_one(void **stat
 }
 
 /* Not even an immediate stop ends it: the guard does, when the rounds have ended. */
-static void test_a_stop_that_never_ends_ends_with_the_lease(void **state)
+TEST(test_a_stop_that_never_ends_ends_with_the_lease)
 {
-    (void)state;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_prepared, 100);
     lab_run(lab, 20);
@@ -436,9 +419,8 @@ static void test_a_stop_that_never_ends_ends_with_the_lease(void **state)
 }
 
 /* Else a node that was not asked for may take over, and who asked be told that nobody could. */
-static void test_the_request_stays_while_the_primary_stops(void **state)
+TEST(test_the_request_stays_while_the_primary_stops)
 {
-    (void)state;
     lab->dynamic.primary_stop_timeout_ms = 60000;
     lab_node(lab, PRIMARY)->ha->dynamic = lab->dynamic;
     pg()->stop_ms = 50000;
@@ -459,11 +441,10 @@ static struct pg_action wait_for_action(uint64_t id, enum pg_action_kind kind)
     return *action;
 }
 
-static void test_a_new_primary_knows_how_far_subscribers_may_have_read(void **state)
+TEST(test_a_new_primary_knows_how_far_subscribers_may_have_read)
 {
     uint64_t told_lsn;
 
-    (void)state;
     lab->write_bytes = 100;
     lab_run(lab, 2000);
     lab_local(lab, PRIMARY, HA_LOCAL_RESTART, 9);
@@ -475,18 +456,16 @@ static void test_a_new_primary_knows_how_far_subscribers_may_have_read(void **st
     assert_true(wait_for_action(CANDIDATE, PG_ACTION_PROMOTE).passed_lsn >= told_lsn);
 }
 
-static void test_a_successor_inherits_parameters(void **state)
+TEST(test_a_successor_inherits_parameters)
 {
-    (void)state;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     assert_true(wait_for_action(CANDIDATE, PG_ACTION_PROMOTE).inherits);
 }
 
-static void test_nothing_is_inherited_from_a_primary_that_keeps_no_record(void **state)
+TEST(test_nothing_is_inherited_from_a_primary_that_keeps_no_record)
 {
     struct lab_node *candidate = lab_node(lab, CANDIDATE);
 
-    (void)state;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     while (candidate->pg.action.kind != PG_ACTION_PROMOTE) {
         for (size_t i = 0; i < ARRAY_SIZE(candidate->ha->peers); i++) {
@@ -497,7 +476,7 @@ static void test_nothing_is_inherited_from_a_primary_that_keeps_no_record(void *
     assert_false(candidate->pg.action.inherits);
 }
 
-static void test_a_primary_serves_with_every_kill_budget(void **state)
+TEST(test_a_primary_serves_with_every_kill_budget)
 {
     static const struct {
         uint64_t setting_ms;
@@ -511,7 +490,7 @@ static void test_a_primary_serves_with_every_kill_budget(void **state)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        (void)set_up(state);
+        set_up();
         lab_node(lab, PRIMARY)->ha->settings.kill_budget_ms = cases[i].setting_ms;
         assert_serves_for(3 * TTL_MS);
         assert_int_equal(pg()->deadline_ms - pg()->fence_at_ms, cases[i].expected_ms);
@@ -519,12 +498,11 @@ static void test_a_primary_serves_with_every_kill_budget(void **state)
 }
 
 /* Seed 7523585. */
-static void test_a_grantee_that_leaves_does_not_start_again_what_it_has_stopped(void **state)
+TEST(test_a_grantee_that_leaves_does_not_start_again_what_it_has_stopped)
 {
     struct lab_node *candidate = lab_node(lab, CANDIDATE);
     const uint64_t starts = candidate->pg.start_count;
 
-    (void)state;
     candidate->pg.promote_ms = 100000;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_run(lab, TTL_MS);
@@ -543,13 +521,12 @@ static bool next_epoch_is_granted(const struct lab *any)
 }
 
 /* Rule 14: it has lost power before SERVING was on its own disk. */
-static void test_a_grantee_is_not_promoted_if_a_voter_says_that_its_epoch_has_served(void **state)
+TEST(test_a_grantee_is_not_promoted_if_a_voter_says_that_its_epoch_has_served)
 {
     struct lab_node *grantee = lab_node(lab, CANDIDATE);
     const struct ha_message answer = {
         .kind = HA_MESSAGE_ANSWER, .from = 2, .round.epoch = 2, .served = true};
 
-    (void)state;
     lab_switchover(lab, 2, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, next_epoch_is_granted, TTL_MS);
     rounds_answer(grantee->ha, &answer);
@@ -559,11 +536,10 @@ static void test_a_grantee_is_not_promoted_if_a_voter_says_that_its_epoch_has_se
 }
 
 /* Rule 16: with failsafe_mode the lease of the old primary may run on its answer. */
-static void test_a_grantee_takes_no_lease_before_its_own_wait_is_over(void **state)
+TEST(test_a_grantee_takes_no_lease_before_its_own_wait_is_over)
 {
     struct lab_node *grantee;
 
-    (void)state;
     lab = lab_new(5); /* The others are a majority without it. */
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 2 * TTL_MS);
@@ -575,42 +551,4 @@ static void test_a_grantee_takes_no_lease_before_its_own_wait_is_over(void **sta
     lab_run(lab, TTL_MS / 2);
     assert_false(grantee_has_lease(grantee->ha));
     lab_until(lab, lab_somebody_serves, 2 * TTL_MS);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        TEST(test_a_primary_serves_while_its_checkpoint_takes_a_minute),
-        TEST(test_a_checkpoint_that_hangs_holds_up_a_stop_for_five_minutes),
-        TEST(test_a_switchover_that_is_withdrawn_stops_nothing),
-        TEST(test_a_preparation_has_as_long_as_it_moves_on),
-        TEST(test_a_withdrawn_switchover_ends_its_preparation),
-        TEST(test_a_lost_candidate_ends_its_preparation),
-        TEST(test_the_node_that_was_prepared_takes_over),
-        TEST(test_a_switchover_is_prepared_within_the_time_of_its_caller),
-        TEST(test_a_daemon_that_leaves_shortens_the_preparation_of_a_switchover),
-        TEST(test_a_second_signal_ends_the_preparation_unless_it_is_an_echo),
-        TEST(test_no_failover_waits_for_a_cache),
-        TEST(test_a_primary_stops_only_when_its_wal_gets_to_the_candidate),
-        TEST(test_a_checkpoint_holds_up_no_failover),
-        TEST(test_a_checkpoint_holds_up_nobody_when_postgresql_dies),
-        TEST(test_a_primary_that_is_granted_again_takes_the_grant_at_once),
-        TEST(test_settings_are_read_after_the_checkpoint),
-        TEST(test_a_primary_whose_daemon_leaves_has_its_checkpoint),
-        TEST(test_a_stop_that_takes_long_keeps_its_lease),
-        TEST(test_a_stop_that_takes_too_long_is_made_an_immediate_one),
-        TEST(test_a_stop_that_never_ends_ends_with_the_lease),
-        TEST(test_the_request_stays_while_the_primary_stops),
-        TEST(test_a_new_primary_knows_how_far_subscribers_may_have_read),
-        TEST(test_a_successor_inherits_parameters),
-        TEST(test_nothing_is_inherited_from_a_primary_that_keeps_no_record),
-        TEST(test_a_primary_serves_with_every_kill_budget),
-        TEST(test_a_grantee_that_leaves_does_not_start_again_what_it_has_stopped),
-        TEST(test_a_grantee_is_not_promoted_if_a_voter_says_that_its_epoch_has_served),
-        TEST(test_a_grantee_takes_no_lease_before_its_own_wait_is_over),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

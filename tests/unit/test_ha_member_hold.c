@@ -18,9 +18,8 @@
 
 static struct lab *lab;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     for (uint64_t id = 1; id <= 3; id++) {
         lab_node(lab, id)->settings.has_pooler = true;
@@ -30,8 +29,9 @@ static int set_up(void **state)
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 4000);
     assert_int_equal(lab_primary(lab), PRIMARY);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static uint32_t count_waiting(const struct lab *any)
 {
@@ -76,9 +76,8 @@ static void assert_no_client_has_an_error_until(lab_condition condition, uint64_
     lab_until(lab, nobody_waits, 200);
 }
 
-static void test_clients_wait_during_a_switchover(void **state)
+TEST(test_clients_wait_during_a_switchover)
 {
-    (void)state;
     lab_node(lab, OTHER)->pooler.transaction_ms = 1000;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, all_wait, 1000);
@@ -88,9 +87,8 @@ static void test_clients_wait_during_a_switchover(void **state)
     assert_int_equal(lab_primary(lab), CANDIDATE);
 }
 
-static void test_clients_wait_during_a_restart_in_place(void **state)
+TEST(test_clients_wait_during_a_restart_in_place)
 {
-    (void)state;
     lab_local(lab, PRIMARY, HA_LOCAL_RESTART, 9);
     assert_no_client_has_an_error_until(next_epoch_serves, 2000);
     assert_int_equal(lab_primary(lab), PRIMARY);
@@ -101,18 +99,16 @@ static bool has_left(const struct lab *any)
     return any->nodes[PRIMARY - 1].left;
 }
 
-static void test_clients_of_a_daemon_that_leaves_wait_for_the_next_primary(void **state)
+TEST(test_clients_of_a_daemon_that_leaves_wait_for_the_next_primary)
 {
-    (void)state;
     lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 0);
     assert_no_client_has_an_error_until(has_left, 3000);
     assert_int_not_equal(lab_primary(lab), PRIMARY);
     assert_int_not_equal(lab_primary(lab), 0);
 }
 
-static void test_a_transaction_without_end_holds_up_a_switchover_for_a_moment(void **state)
+TEST(test_a_transaction_without_end_holds_up_a_switchover_for_a_moment)
 {
-    (void)state;
     lab_node(lab, OTHER)->pooler.transaction_ms = UINT64_MAX;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, all_wait, 1000);
@@ -122,18 +118,16 @@ static void test_a_transaction_without_end_holds_up_a_switchover_for_a_moment(vo
     lab_until(lab, nobody_waits, 200);
 }
 
-static void test_a_node_that_is_down_holds_up_nothing(void **state)
+TEST(test_a_node_that_is_down_holds_up_nothing)
 {
-    (void)state;
     lab_power_off(lab, OTHER);
     lab_run(lab, 2000);
     lab_switchover(lab, CANDIDATE, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, next_epoch_serves, 1500);
 }
 
-static void test_clients_go_on_when_the_switchover_does_not_happen(void **state)
+TEST(test_clients_go_on_when_the_switchover_does_not_happen)
 {
-    (void)state;
     lab_node(lab, PRIMARY)->pooler.transaction_ms = 3000;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, all_wait, 1000);
@@ -144,9 +138,8 @@ static void test_clients_go_on_when_the_switchover_does_not_happen(void **state)
     assert_int_equal(lab_cluster(lab)->epoch, 1);
 }
 
-static void test_clients_go_on_after_the_daemon_of_the_primary_has_died(void **state)
+TEST(test_clients_go_on_after_the_daemon_of_the_primary_has_died)
 {
-    (void)state;
     lab_node(lab, PRIMARY)->pooler.transaction_ms = 3000;
     lab_local(lab, PRIMARY, HA_LOCAL_RESTART, 9);
     lab_until(lab, all_wait, 1000);
@@ -160,11 +153,10 @@ static void test_clients_go_on_after_the_daemon_of_the_primary_has_died(void **s
 }
 
 /* PgBouncer holds them back for ever, and nobody else may tell it to let them go. */
-static void test_people_read_that_clients_wait_where_the_daemon_has_died(void **state)
+TEST(test_people_read_that_clients_wait_where_the_daemon_has_died)
 {
     static struct ha_view view;
 
-    (void)state;
     lab_node(lab, PRIMARY)->pooler.transaction_ms = 1000;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, all_wait, 1000);
@@ -184,9 +176,8 @@ static void test_people_read_that_clients_wait_where_the_daemon_has_died(void **
         "its daemon is not reachable: start it, or fix the network");
 }
 
-static void test_clients_wait_through_a_failover_that_comes_between(void **state)
+TEST(test_clients_wait_through_a_failover_that_comes_between)
 {
-    (void)state;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_stopping, 1000);
     lab_power_off(lab, PRIMARY);
@@ -209,11 +200,10 @@ static uint64_t led_to(uint64_t id)
 }
 
 /* While it gets the log again, each primary of before seems to serve. */
-static void test_a_daemon_that_starts_leads_nobody_to_an_old_primary(void **state)
+TEST(test_a_daemon_that_starts_leads_nobody_to_an_old_primary)
 {
     const uint64_t daemons[] = {PRIMARY, OTHER};
 
-    (void)state;
     assert_int_equal(led_to(OTHER), PRIMARY);
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     assert_no_client_has_an_error_until(next_epoch_serves, 1500);
@@ -229,9 +219,8 @@ static void test_a_daemon_that_starts_leads_nobody_to_an_old_primary(void **stat
     }
 }
 
-static void test_nobody_waits_for_ever_for_a_primary_that_does_not_come(void **state)
+TEST(test_nobody_waits_for_ever_for_a_primary_that_does_not_come)
 {
-    (void)state;
     lab_node(lab, CANDIDATE)->pg.promote_ms = 10 * HOLD_MS;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, all_wait, 1000);
@@ -258,9 +247,8 @@ static bool only_other_waits(const struct lab *any)
     return count_waiting(any) == 1 && any->nodes[OTHER - 1].pooler.clients_wait;
 }
 
-static void test_only_with_the_key_clients_wait_after_a_crash(void **state)
+TEST(test_only_with_the_key_clients_wait_after_a_crash)
 {
-    (void)state;
     hold_after_crash(OTHER);
     lab_postgres_dies(lab, PRIMARY);
     lab_until(lab, only_other_waits, 100);
@@ -268,9 +256,8 @@ static void test_only_with_the_key_clients_wait_after_a_crash(void **state)
     lab_until(lab, nobody_waits, 200);
 }
 
-static void test_clients_wait_while_the_postmaster_outlives_its_crashed_child(void **state)
+TEST(test_clients_wait_while_the_postmaster_outlives_its_crashed_child)
 {
-    (void)state;
     hold_after_crash(OTHER);
     lab_node(lab, PRIMARY)->pg.facts.is_crashing = true;
     lab_until(lab, only_other_waits, 100);
@@ -281,9 +268,8 @@ static void test_clients_wait_while_the_postmaster_outlives_its_crashed_child(vo
     lab_until(lab, nobody_waits, 200);
 }
 
-static void test_the_wait_after_a_crash_is_bounded(void **state)
+TEST(test_the_wait_after_a_crash_is_bounded)
 {
-    (void)state;
     hold_after_crash(OTHER);
     lab_node(lab, CANDIDATE)->pg.promote_ms = 10 * HOLD_MS;
     lab_node(lab, OTHER)->pg.promote_ms = 10 * HOLD_MS;
@@ -298,9 +284,8 @@ static void test_the_wait_after_a_crash_is_bounded(void **state)
     }
 }
 
-static void test_a_restart_of_the_primarys_daemon_is_no_crash(void **state)
+TEST(test_a_restart_of_the_primarys_daemon_is_no_crash)
 {
-    (void)state;
     hold_after_crash(OTHER);
     lab_daemon_dies(lab, PRIMARY);
     lab_run(lab, 100);
@@ -309,28 +294,4 @@ static void test_a_restart_of_the_primarys_daemon_is_no_crash(void **state)
         assert_true(nobody_waits(lab));
         lab_step(lab);
     }
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-    const struct CMUnitTest tests[] = {
-        TEST(test_clients_wait_during_a_switchover),
-        TEST(test_clients_wait_during_a_restart_in_place),
-        TEST(test_clients_of_a_daemon_that_leaves_wait_for_the_next_primary),
-        TEST(test_a_transaction_without_end_holds_up_a_switchover_for_a_moment),
-        TEST(test_a_node_that_is_down_holds_up_nothing),
-        TEST(test_clients_go_on_when_the_switchover_does_not_happen),
-        TEST(test_clients_go_on_after_the_daemon_of_the_primary_has_died),
-        TEST(test_people_read_that_clients_wait_where_the_daemon_has_died),
-        TEST(test_clients_wait_through_a_failover_that_comes_between),
-        TEST(test_a_daemon_that_starts_leads_nobody_to_an_old_primary),
-        TEST(test_nobody_waits_for_ever_for_a_primary_that_does_not_come),
-        TEST(test_only_with_the_key_clients_wait_after_a_crash),
-        TEST(test_clients_wait_while_the_postmaster_outlives_its_crashed_child),
-        TEST(test_the_wait_after_a_crash_is_bounded),
-        TEST(test_a_restart_of_the_primarys_daemon_is_no_crash),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

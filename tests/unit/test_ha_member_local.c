@@ -20,9 +20,8 @@
 static struct lab *lab;
 static uint64_t last_id;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 2 * TTL_MS);
@@ -31,8 +30,9 @@ static int set_up(void **state)
         lab->nodes[i].pg.facts.server_version = 150004;
     }
     lab_run(lab, 100);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static void ask_restart(uint64_t at, struct ha_restart restart)
 {
@@ -113,7 +113,7 @@ static void go_on(uint64_t at)
 
 /* --- Restart --- */
 
-static void test_a_restart_happens_only_on_its_conditions(void **state)
+TEST(test_a_restart_happens_only_on_its_conditions)
 {
     static const struct {
         uint64_t at;
@@ -140,7 +140,6 @@ static void test_a_restart_happens_only_on_its_conditions(void **state)
         {PRIMARY, {.role = "primary"},       NULL                                              },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const uint64_t start_id = lab_node(lab, cases[i].at)->pg.facts.start_id;
 
@@ -156,9 +155,8 @@ static void test_a_restart_happens_only_on_its_conditions(void **state)
     assert_int_equal(lab_primary(lab), PRIMARY);
 }
 
-static void test_a_pending_restart_is_made(void **state)
+TEST(test_a_pending_restart_is_made)
 {
-    (void)state;
     lab_node(lab, STANDBY)->pg.facts.pending_restart = true;
     lab_run(lab, 100);
     ask_restart(STANDBY, (struct ha_restart){.pending_only = true});
@@ -166,17 +164,15 @@ static void test_a_pending_restart_is_made(void **state)
     assert_answer(STANDBY, 200, "restarted successfully");
 }
 
-static void test_one_restart_at_a_time(void **state)
+TEST(test_one_restart_at_a_time)
 {
-    (void)state;
     ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 0});
     ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 0});
     assert_answer(STANDBY, 503, "restart already in progress");
 }
 
-static void test_a_replica_that_does_not_start_in_the_time_given_is_told_of(void **state)
+TEST(test_a_replica_that_does_not_start_in_the_time_given_is_told_of)
 {
-    (void)state;
     ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 3000});
     lab_until(lab, standby_is_stopped, 1000);
     hang(STANDBY);
@@ -187,9 +183,8 @@ static void test_a_replica_that_does_not_start_in_the_time_given_is_told_of(void
     assert_int_equal(lab_primary(lab), PRIMARY);
 }
 
-static void test_a_primary_that_does_not_start_in_the_time_given_gives_way(void **state)
+TEST(test_a_primary_that_does_not_start_in_the_time_given_gives_way)
 {
-    (void)state;
     ask_restart(PRIMARY, (struct ha_restart){.timeout_ms = 3000});
     lab_until(lab, primary_is_stopped, 1000);
     hang(PRIMARY);
@@ -201,9 +196,8 @@ static void test_a_primary_that_does_not_start_in_the_time_given_gives_way(void 
 }
 
 /* For example, the daemon has no session there. */
-static void test_a_replica_is_restarted_if_nothing_can_be_learned_of_its_next_start(void **state)
+TEST(test_a_replica_is_restarted_if_nothing_can_be_learned_of_its_next_start)
 {
-    (void)state;
     lab_node(lab, STANDBY)->pg.fails_to_prepare = true;
     ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 0});
     lab_run(lab, 2000);
@@ -211,9 +205,8 @@ static void test_a_replica_is_restarted_if_nothing_can_be_learned_of_its_next_st
 }
 
 /* Somebody has changed the owner of its files, for example. */
-static void test_a_restart_ends_if_the_files_cannot_be_used(void **state)
+TEST(test_a_restart_ends_if_the_files_cannot_be_used)
 {
-    (void)state;
     ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 0});
     lab_node(lab, STANDBY)->pg.facts.data = PG_DATA_BROKEN;
     text_copy_cut(
@@ -236,18 +229,16 @@ static void fail_to_start(void)
     lab_run(lab, 100);
 }
 
-static void test_a_replica_that_did_not_start_is_tried_at_once(void **state)
+TEST(test_a_replica_that_did_not_start_is_tried_at_once)
 {
-    (void)state;
     fail_to_start();
     ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 0});
     lab_run(lab, 1000);
     assert_answer(STANDBY, 200, "restarted successfully");
 }
 
-static void test_a_restart_ends_if_the_replica_is_not_started_any_more(void **state)
+TEST(test_a_restart_ends_if_the_replica_is_not_started_any_more)
 {
-    (void)state;
     lab_node(lab, STANDBY)->ha->dynamic.clone_diverged = false;
     lab_node(lab, STANDBY)->ha->dynamic.clone_without_wal = false;
     fail_to_start();
@@ -259,11 +250,10 @@ static void test_a_restart_ends_if_the_replica_is_not_started_any_more(void **st
     assert_non_null(strstr(lab_reply(lab, STANDBY, last_id)->text, "failed: its WAL diverged"));
 }
 
-static void test_a_restart_may_take_longer_than_is_configured(void **state)
+TEST(test_a_restart_may_take_longer_than_is_configured)
 {
     const uint64_t configured_ms = 10000;
 
-    (void)state;
     lab->dynamic.primary_start_timeout_ms = configured_ms;
     lab_run(lab, 100);
     ask_restart(PRIMARY, (struct ha_restart){.timeout_ms = 3 * configured_ms});
@@ -306,11 +296,10 @@ static uint64_t scheduled_at(uint64_t node)
     return 0;
 }
 
-static void test_a_restart_is_made_when_its_time_comes(void **state)
+TEST(test_a_restart_is_made_when_its_time_comes)
 {
     static const uint64_t nodes[] = {STANDBY, PRIMARY};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(nodes); i++) {
         const uint64_t start_id = lab_node(lab, nodes[i])->pg.facts.start_id;
 
@@ -328,11 +317,10 @@ static void test_a_restart_is_made_when_its_time_comes(void **state)
     assert_int_equal(lab_primary(lab), PRIMARY);
 }
 
-static void test_a_restart_is_scheduled_once_and_can_be_deleted(void **state)
+TEST(test_a_restart_is_scheduled_once_and_can_be_deleted)
 {
     const uint64_t start_id = lab_node(lab, STANDBY)->pg.facts.start_id;
 
-    (void)state;
     ask_unschedule(STANDBY);
     assert_answer(STANDBY, 404, "no restarts are scheduled");
     ask_restart_in(STANDBY, 5000, (struct ha_restart){.timeout_ms = 0});
@@ -344,19 +332,17 @@ static void test_a_restart_is_scheduled_once_and_can_be_deleted(void **state)
     assert_int_equal(lab_node(lab, STANDBY)->pg.facts.start_id, start_id);
 }
 
-static void test_a_restart_is_not_scheduled_for_the_past(void **state)
+TEST(test_a_restart_is_not_scheduled_for_the_past)
 {
-    (void)state;
     ask_restart_in(STANDBY, 0, (struct ha_restart){.timeout_ms = 0});
     assert_answer(STANDBY, 422, "Cannot schedule restart in the past");
     assert_int_equal(scheduled_at(STANDBY), 0);
 }
 
-static void test_conditions_are_looked_at_when_the_time_has_come(void **state)
+TEST(test_conditions_are_looked_at_when_the_time_has_come)
 {
     const uint64_t start_id = lab_node(lab, STANDBY)->pg.facts.start_id;
 
-    (void)state;
     lab_node(lab, STANDBY)->pg.facts.pending_restart = true;
     lab_run(lab, 100);
     ask_restart_in(STANDBY, 3000, (struct ha_restart){.pending_only = true});
@@ -367,11 +353,10 @@ static void test_conditions_are_looked_at_when_the_time_has_come(void **state)
     assert_int_equal(scheduled_at(STANDBY), 0);
 }
 
-static void test_a_restart_meanwhile_was_the_scheduled_one(void **state)
+TEST(test_a_restart_meanwhile_was_the_scheduled_one)
 {
     uint64_t start_id;
 
-    (void)state;
     ask_restart_in(STANDBY, 6000, (struct ha_restart){.timeout_ms = 0});
     ask_restart(STANDBY, (struct ha_restart){.timeout_ms = 0});
     lab_run(lab, 3000);
@@ -381,11 +366,10 @@ static void test_a_restart_meanwhile_was_the_scheduled_one(void **state)
     assert_int_equal(lab_node(lab, STANDBY)->pg.facts.start_id, start_id);
 }
 
-static void test_a_time_that_was_slept_through_is_not_made_up_for(void **state)
+TEST(test_a_time_that_was_slept_through_is_not_made_up_for)
 {
     uint64_t start_id = lab_node(lab, STANDBY)->pg.facts.start_id;
 
-    (void)state;
     ask_restart_in(STANDBY, 3000, (struct ha_restart){.timeout_ms = 0});
     /* Only the daemon's clock sees it: nothing is fed to it meanwhile. */
     lab_node(lab, STANDBY)->up = false;
@@ -396,9 +380,8 @@ static void test_a_time_that_was_slept_through_is_not_made_up_for(void **state)
     assert_int_equal(lab_node(lab, STANDBY)->pg.facts.start_id, start_id);
 }
 
-static void test_who_became_the_primary_is_not_restarted_for_what_a_replica_was_asked(void **state)
+TEST(test_who_became_the_primary_is_not_restarted_for_what_a_replica_was_asked)
 {
-    (void)state;
     lab_power_off(lab, PRIMARY);
     lab_until(lab, nobody_is_granted, 5 * TTL_MS);
     ask_restart(STANDBY, (struct ha_restart){0});
@@ -411,9 +394,8 @@ static void test_who_became_the_primary_is_not_restarted_for_what_a_replica_was_
 }
 
 /* It has pledged, and says so as long as somebody may be chosen. */
-static void test_a_replica_is_not_restarted_while_nobody_can_be_primary(void **state)
+TEST(test_a_replica_is_not_restarted_while_nobody_can_be_primary)
 {
-    (void)state;
     lab_node(lab, STANDBY)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 11000); /* More than maximum_lag_on_failover. */
     lab_power_off(lab, PRIMARY);
@@ -428,9 +410,8 @@ static void test_a_replica_is_not_restarted_while_nobody_can_be_primary(void **s
 
 /* --- Reinit --- */
 
-static void test_only_a_replica_is_rebuilt(void **state)
+TEST(test_only_a_replica_is_rebuilt)
 {
-    (void)state;
     ask_reinit(PRIMARY, true);
     assert_answer(PRIMARY, 503, "I am the leader, can not reinitialize");
     ask_reinit(STANDBY, false);
@@ -439,11 +420,10 @@ static void test_only_a_replica_is_rebuilt(void **state)
     lab_until(lab, lab_all_is_well, 5000);
 }
 
-static void test_what_is_under_way_is_cancelled_only_by_force(void **state)
+TEST(test_what_is_under_way_is_cancelled_only_by_force)
 {
     uint64_t first_clone;
 
-    (void)state;
     ask_reinit(STANDBY, false);
     lab_until(lab, standby_is_stopped, 2000);
     hang(STANDBY);
@@ -465,11 +445,10 @@ static void test_what_is_under_way_is_cancelled_only_by_force(void **state)
 }
 
 /* Else it would be wiped when it is a replica again, whenever that is. */
-static void test_who_became_the_primary_is_not_rebuilt_any_more(void **state)
+TEST(test_who_became_the_primary_is_not_rebuilt_any_more)
 {
     uint64_t data_dir_id;
 
-    (void)state;
     ask_reinit(STANDBY, false);
     assert_answer(STANDBY, 200, "reinitialize started");
     lab_power_off(lab, PRIMARY);
@@ -489,9 +468,8 @@ static void test_who_became_the_primary_is_not_rebuilt_any_more(void **state)
     assert_int_equal(lab_node(lab, STANDBY)->pg.facts.record.data_dir_id, data_dir_id);
 }
 
-static void test_a_start_that_does_not_end_is_cancelled_by_force(void **state)
+TEST(test_a_start_that_does_not_end_is_cancelled_by_force)
 {
-    (void)state;
     lab_postgres_dies(lab, STANDBY);
     hang(STANDBY);
     lab_run(lab, 5000);
@@ -527,9 +505,8 @@ static void offer(bool offered)
     lab_run(lab, TTL_MS);
 }
 
-static void test_a_replica_is_cloned_from_one_that_offers_itself(void **state)
+TEST(test_a_replica_is_cloned_from_one_that_offers_itself)
 {
-    (void)state;
     offer(true);
     ask_reinit(STANDBY, false);
     assert_int_equal(clone_source(), OTHER);
@@ -540,11 +517,10 @@ static void test_a_replica_is_cloned_from_one_that_offers_itself(void **state)
     assert_int_equal(clone_source(), PRIMARY);
 }
 
-static void test_a_replica_that_lacks_a_tablespace_is_not_copied(void **state)
+TEST(test_a_replica_that_lacks_a_tablespace_is_not_copied)
 {
     struct pg_facts *facts = &lab_node(lab, OTHER)->pg.facts;
 
-    (void)state;
     offer(true);
     lab_node(lab, PRIMARY)->pg.facts.lacked_tablespaces = PG_LACKS_NONE;
     facts->lacked_tablespaces = PG_LACKS_NONE | 2;
@@ -555,9 +531,8 @@ static void test_a_replica_that_lacks_a_tablespace_is_not_copied(void **state)
     assert_int_equal(clone_source(), PRIMARY);
 }
 
-static void test_who_wants_the_leaders_copy_gets_it(void **state)
+TEST(test_who_wants_the_leaders_copy_gets_it)
 {
-    (void)state;
     offer(true);
     lab_local_with(
         lab, STANDBY,
@@ -566,9 +541,8 @@ static void test_who_wants_the_leaders_copy_gets_it(void **state)
     assert_true(lab_node(lab, STANDBY)->pg.action.basebackup_only);
 }
 
-static void test_only_a_replica_that_streams_is_copied(void **state)
+TEST(test_only_a_replica_that_streams_is_copied)
 {
-    (void)state;
     offer(true);
     text_copy_cut(
         lab_node(lab, OTHER)->pg.facts.receiver_state,
@@ -579,9 +553,8 @@ static void test_only_a_replica_that_streams_is_copied(void **state)
     assert_int_equal(clone_source(), PRIMARY);
 }
 
-static void test_a_clone_that_fails_is_made_from_the_primary(void **state)
+TEST(test_a_clone_that_fails_is_made_from_the_primary)
 {
-    (void)state;
     offer(true);
     ask_reinit(STANDBY, false);
     assert_int_equal(clone_source(), OTHER);
@@ -591,9 +564,8 @@ static void test_a_clone_that_fails_is_made_from_the_primary(void **state)
     assert_int_equal(lab_node(lab, STANDBY)->pg.upstream, PRIMARY);
 }
 
-static void test_a_clone_that_waits_for_a_replica_that_is_gone_is_dropped(void **state)
+TEST(test_a_clone_that_waits_for_a_replica_that_is_gone_is_dropped)
 {
-    (void)state;
     offer(true);
     ask_reinit(STANDBY, false);
     assert_int_equal(clone_source(), OTHER);
@@ -605,12 +577,11 @@ static void test_a_clone_that_waits_for_a_replica_that_is_gone_is_dropped(void *
 }
 
 /* A server that somebody else had started, and whose postmaster was killed then. */
-static void test_a_daemon_that_leaves_kills_what_has_no_postmaster(void **state)
+TEST(test_a_daemon_that_leaves_kills_what_has_no_postmaster)
 {
     struct lab_node *standby = lab_node(lab, STANDBY);
     const struct pg_action *action = &standby->ha->action;
 
-    (void)state;
     standby->pg.facts.run = PG_RUN_DYING;
     standby->ha->facts.run = PG_RUN_DYING;
     lab_local(lab, STANDBY, HA_LOCAL_LEAVE, 0);
@@ -619,43 +590,4 @@ static void test_a_daemon_that_leaves_kills_what_has_no_postmaster(void **state)
     }
     assert_int_equal(action->kind, PG_ACTION_STOP);
     assert_int_equal(action->stop, PG_STOP_KILL);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        TEST(test_a_restart_happens_only_on_its_conditions),
-        TEST(test_a_pending_restart_is_made),
-        TEST(test_one_restart_at_a_time),
-        TEST(test_a_replica_that_does_not_start_in_the_time_given_is_told_of),
-        TEST(test_a_primary_that_does_not_start_in_the_time_given_gives_way),
-        TEST(test_a_restart_ends_if_the_files_cannot_be_used),
-        TEST(test_a_replica_that_did_not_start_is_tried_at_once),
-        TEST(test_a_restart_ends_if_the_replica_is_not_started_any_more),
-        TEST(test_a_replica_is_restarted_if_nothing_can_be_learned_of_its_next_start),
-        TEST(test_a_restart_may_take_longer_than_is_configured),
-        TEST(test_a_restart_is_made_when_its_time_comes),
-        TEST(test_a_restart_is_scheduled_once_and_can_be_deleted),
-        TEST(test_a_restart_is_not_scheduled_for_the_past),
-        TEST(test_conditions_are_looked_at_when_the_time_has_come),
-        TEST(test_a_restart_meanwhile_was_the_scheduled_one),
-        TEST(test_a_time_that_was_slept_through_is_not_made_up_for),
-        TEST(test_who_became_the_primary_is_not_restarted_for_what_a_replica_was_asked),
-        TEST(test_a_replica_is_not_restarted_while_nobody_can_be_primary),
-        TEST(test_only_a_replica_is_rebuilt),
-        TEST(test_what_is_under_way_is_cancelled_only_by_force),
-        TEST(test_who_became_the_primary_is_not_rebuilt_any_more),
-        TEST(test_a_start_that_does_not_end_is_cancelled_by_force),
-        TEST(test_a_replica_is_cloned_from_one_that_offers_itself),
-        TEST(test_a_replica_that_lacks_a_tablespace_is_not_copied),
-        TEST(test_who_wants_the_leaders_copy_gets_it),
-        TEST(test_only_a_replica_that_streams_is_copied),
-        TEST(test_a_clone_that_fails_is_made_from_the_primary),
-        TEST(test_a_daemon_that_leaves_kills_what_has_no_postmaster),
-        TEST(test_a_clone_that_waits_for_a_replica_that_is_gone_is_dropped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,9 +19,8 @@
 
 static struct lab *lab;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     for (uint64_t id = 1; id <= 3; id++) {
         struct lab_node *node = lab_node(lab, id);
@@ -35,8 +34,9 @@ static int set_up(void **state)
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 4000);
     assert_int_equal(lab_primary(lab), PRIMARY);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static struct ha_waiting_logins waiting(const struct lab *any)
 {
@@ -98,9 +98,8 @@ static void assert_nobody_waits_for(uint64_t span_ms)
     }
 }
 
-static void test_the_steps_of_a_switchover_come_in_their_order(void **state)
+TEST(test_the_steps_of_a_switchover_come_in_their_order)
 {
-    (void)state;
     lab_node(lab, OTHER)->pooler.transaction_ms = 1000;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, pooler_waits, 1000);
@@ -121,18 +120,16 @@ static void test_the_steps_of_a_switchover_come_in_their_order(void **state)
     assert_true(waiting(lab).have_left);
 }
 
-static void test_after_a_restart_the_logins_stay_on_the_node(void **state)
+TEST(test_after_a_restart_the_logins_stay_on_the_node)
 {
-    (void)state;
     lab_local(lab, PRIMARY, HA_LOCAL_RESTART, 9);
     assert_no_login_is_refused_until(next_epoch_serves, 2000);
     lab_until(lab, nobody_waits, 100);
     assert_false(waiting(lab).have_left || ends_soon());
 }
 
-static void test_a_daemon_that_leaves_stays_until_the_next_primary_has_the_address(void **state)
+TEST(test_a_daemon_that_leaves_stays_until_the_next_primary_has_the_address)
 {
-    (void)state;
     for (uint64_t id = CANDIDATE; id <= OTHER; id++) {
         text_copy_cut(lab_node(lab, id)->pg.facts.clients.vip, PG_VIP_SIZE, VIP);
     }
@@ -148,9 +145,8 @@ static void test_a_daemon_that_leaves_stays_until_the_next_primary_has_the_addre
     assert_true(lab_node(lab, PRIMARY)->left);
 }
 
-static void test_a_shutdown_of_all_nodes_holds_no_login(void **state)
+TEST(test_a_shutdown_of_all_nodes_holds_no_login)
 {
-    (void)state;
     for (uint64_t id = 1; id <= 3; id++) {
         lab_local(lab, id, HA_LOCAL_LEAVE, 0);
     }
@@ -160,9 +156,8 @@ static void test_a_shutdown_of_all_nodes_holds_no_login(void **state)
     }
 }
 
-static void test_logins_go_on_when_the_switchover_does_not_happen(void **state)
+TEST(test_logins_go_on_when_the_switchover_does_not_happen)
 {
-    (void)state;
     lab_node(lab, PRIMARY)->pooler.transaction_ms = 4000;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, pooler_waits, 1000);
@@ -173,17 +168,15 @@ static void test_logins_go_on_when_the_switchover_does_not_happen(void **state)
     assert_int_equal(lab_primary(lab), PRIMARY);
 }
 
-static void test_a_daemon_that_never_answers_holds_a_stop_up_only_for_seconds(void **state)
+TEST(test_a_daemon_that_never_answers_holds_a_stop_up_only_for_seconds)
 {
-    (void)state;
     lab_node(lab, PRIMARY)->login_ms = NEVER_MS;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     assert_no_login_is_refused_until(next_epoch_serves, 6000);
 }
 
-static void test_a_candidate_that_lags_in_the_last_moment_calls_nothing_off(void **state)
+TEST(test_a_candidate_that_lags_in_the_last_moment_calls_nothing_off)
 {
-    (void)state;
     lab_node(lab, PRIMARY)->login_ms = 800;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, server_waits, 2000);
@@ -195,27 +188,24 @@ static void test_a_candidate_that_lags_in_the_last_moment_calls_nothing_off(void
     }
 }
 
-static void test_logins_wait_after_a_crash(void **state)
+TEST(test_logins_wait_after_a_crash)
 {
-    (void)state;
     lab_postgres_dies(lab, PRIMARY);
     lab_until(lab, server_waits, 20);
     assert_no_login_is_refused_until(next_epoch_serves, 3000);
     lab_until(lab, nobody_waits, 100);
 }
 
-static void test_logins_wait_while_the_postmaster_ends_the_other_processes(void **state)
+TEST(test_logins_wait_while_the_postmaster_ends_the_other_processes)
 {
-    (void)state;
     lab_node(lab, PRIMARY)->pg.facts.is_crashing = true;
     lab_until(lab, server_waits, 20);
     lab_run(lab, 1000);
     assert_true(server_waits(lab) && ends_soon());
 }
 
-static void test_no_login_waits_for_long_for_a_primary_that_does_not_come(void **state)
+TEST(test_no_login_waits_for_long_for_a_primary_that_does_not_come)
 {
-    (void)state;
     lab_node(lab, CANDIDATE)->pg.promote_ms = NEVER_MS;
     lab_switchover(lab, OTHER, PRIMARY, CANDIDATE, SWITCHOVER);
     lab_until(lab, is_stopping, 2000);
@@ -226,39 +216,16 @@ static void test_no_login_waits_for_long_for_a_primary_that_does_not_come(void *
     assert_nobody_waits_for(5000);
 }
 
-static void test_a_primary_without_a_majority_holds_no_login(void **state)
+TEST(test_a_primary_without_a_majority_holds_no_login)
 {
-    (void)state;
     lab_node(lab, PRIMARY)->cut = true;
     assert_nobody_waits_for(6000);
     assert_int_not_equal(lab_primary(lab), PRIMARY);
 }
 
-static void test_a_restart_of_the_daemon_holds_no_login(void **state)
+TEST(test_a_restart_of_the_daemon_holds_no_login)
 {
-    (void)state;
     lab_daemon_dies(lab, PRIMARY);
     lab_daemon_starts(lab, PRIMARY);
     assert_nobody_waits_for(3000);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-    const struct CMUnitTest tests[] = {
-        TEST(test_the_steps_of_a_switchover_come_in_their_order),
-        TEST(test_after_a_restart_the_logins_stay_on_the_node),
-        TEST(test_a_daemon_that_leaves_stays_until_the_next_primary_has_the_address),
-        TEST(test_a_shutdown_of_all_nodes_holds_no_login),
-        TEST(test_logins_go_on_when_the_switchover_does_not_happen),
-        TEST(test_a_daemon_that_never_answers_holds_a_stop_up_only_for_seconds),
-        TEST(test_a_candidate_that_lags_in_the_last_moment_calls_nothing_off),
-        TEST(test_logins_wait_after_a_crash),
-        TEST(test_logins_wait_while_the_postmaster_ends_the_other_processes),
-        TEST(test_no_login_waits_for_long_for_a_primary_that_does_not_come),
-        TEST(test_a_primary_without_a_majority_holds_no_login),
-        TEST(test_a_restart_of_the_daemon_holds_no_login),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -56,9 +56,8 @@ static const struct pg_action *await_rebuild(void)
     return &lab_node(lab, OLD)->pg.action;
 }
 
-static void test_its_rewind_keeps_commits_also_after_later_epochs(void **state)
+TEST(test_its_rewind_keeps_commits_also_after_later_epochs)
 {
-    (void)state;
     begin(HA_SYNC_QUORUM);
     fail_over_after(8000);
     lab_switchover(lab, 2, 2, 3, 8);
@@ -67,9 +66,8 @@ static void test_its_rewind_keeps_commits_also_after_later_epochs(void **state)
     assert_true(await_rebuild()->keeps_commits);
 }
 
-static void test_so_does_a_clone_in_place_of_the_rewind(void **state)
+TEST(test_so_does_a_clone_in_place_of_the_rewind)
 {
-    (void)state;
     begin(HA_SYNC_QUORUM);
     fail_over_after(8000);
     lab_node(lab, OLD)->pg.refuses_rewind = true;
@@ -81,9 +79,8 @@ static void test_so_does_a_clone_in_place_of_the_rewind(void **state)
     assert_true(lab_node(lab, OLD)->pg.action.keeps_commits);
 }
 
-static void test_an_ordinary_failover_and_an_asynchronous_one_keep_nothing(void **state)
+TEST(test_an_ordinary_failover_and_an_asynchronous_one_keep_nothing)
 {
-    (void)state;
     begin(HA_SYNC_QUORUM);
     fail_over_after(100);
     assert_false(await_rebuild()->keeps_commits);
@@ -93,9 +90,8 @@ static void test_an_ordinary_failover_and_an_asynchronous_one_keep_nothing(void 
     assert_false(await_rebuild()->keeps_commits);
 }
 
-static void test_commits_that_the_replicas_have_got_since_do_not_count(void **state)
+TEST(test_commits_that_the_replicas_have_got_since_do_not_count)
 {
-    (void)state;
     begin(HA_SYNC_QUORUM);
     set_replicas_away(true);
     lab_run(lab, 8000);
@@ -105,16 +101,4 @@ static void test_commits_that_the_replicas_have_got_since_do_not_count(void **st
     assert_int_equal(lab_primary(lab), OLD);
     fail_over_after(100);
     assert_false(await_rebuild()->keeps_commits);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_its_rewind_keeps_commits_also_after_later_epochs),
-        cmocka_unit_test(test_so_does_a_clone_in_place_of_the_rewind),
-        cmocka_unit_test(test_an_ordinary_failover_and_an_asynchronous_one_keep_nothing),
-        cmocka_unit_test(test_commits_that_the_replicas_have_got_since_do_not_count),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

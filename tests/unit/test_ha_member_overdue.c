@@ -65,9 +65,8 @@ static bool another_serves(const struct lab *any)
     return lab_somebody_serves(any) && lab_primary(any) != PRIMARY;
 }
 
-static void test_a_stop_in_a_switchover_to_a_slow_replica_takes_one_that_is_ready(void **state)
+TEST(test_a_stop_in_a_switchover_to_a_slow_replica_takes_one_that_is_ready)
 {
-    (void)state;
     for (uint64_t n3_s = 0; n3_s <= 40; n3_s += 40) {
         start(HA_SYNC_QUORUM, NO_LIMIT, 44, n3_s);
         pg_of(PRIMARY)->prepare_ms = 2000;
@@ -84,9 +83,8 @@ static void test_a_stop_in_a_switchover_to_a_slow_replica_takes_one_that_is_read
 
 /* --- After a crash --- */
 
-static void test_the_primary_starts_in_place_if_the_replicas_would_replay_longer(void **state)
+TEST(test_the_primary_starts_in_place_if_the_replicas_would_replay_longer)
 {
-    (void)state;
     for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
         start(mode, NO_LIMIT, 44, 44);
         pg_of(PRIMARY)->facts.redo_bytes = 100000000;
@@ -96,9 +94,8 @@ static void test_the_primary_starts_in_place_if_the_replicas_would_replay_longer
     }
 }
 
-static void test_a_replica_takes_over_if_the_recovery_would_take_longer(void **state)
+TEST(test_a_replica_takes_over_if_the_recovery_would_take_longer)
 {
-    (void)state;
     start(HA_SYNC_OFF, NO_LIMIT, 44, 20);
     pg_of(PRIMARY)->facts.redo_bytes = 600000000;
     crash(30000);
@@ -106,9 +103,8 @@ static void test_a_replica_takes_over_if_the_recovery_would_take_longer(void **s
     assert_one_grant_since_the_first();
 }
 
-static void test_one_replica_that_is_ready_is_enough(void **state)
+TEST(test_one_replica_that_is_ready_is_enough)
 {
-    (void)state;
     start(HA_SYNC_OFF, NO_LIMIT, 44, 0);
     crash(0);
     assert_int_equal(serves_within(200), 3);
@@ -119,9 +115,8 @@ static bool third_fetches(const struct lab *any)
     return any->nodes[2].pg.action.kind == PG_ACTION_FETCH;
 }
 
-static void test_a_ready_replica_may_first_fetch_the_last_wal(void **state)
+TEST(test_a_ready_replica_may_first_fetch_the_last_wal)
 {
-    (void)state;
     start(HA_SYNC_OFF, 0, 44, 0);
     pg_of(3)->stalled = pg_of(3)->fetches = true;
     pg_of(PRIMARY)->lsn += 500;
@@ -132,9 +127,8 @@ static void test_a_ready_replica_may_first_fetch_the_last_wal(void **state)
     assert_int_equal(serves_within(1500), 3);
 }
 
-static void test_a_slow_replica_is_not_awaited_for_the_last_wal(void **state)
+TEST(test_a_slow_replica_is_not_awaited_for_the_last_wal)
 {
-    (void)state;
     start(HA_SYNC_OFF, NO_LIMIT, 44, 44);
     pg_of(2)->stalled = pg_of(3)->stalled = true;
     pg_of(2)->hangs = pg_of(3)->hangs = true; /* A fetch begins when replay has caught up. */
@@ -143,18 +137,16 @@ static void test_a_slow_replica_is_not_awaited_for_the_last_wal(void **state)
     assert_int_equal(serves_within(500), PRIMARY);
 }
 
-static void test_with_no_time_to_start_a_slow_replica_takes_over(void **state)
+TEST(test_with_no_time_to_start_a_slow_replica_takes_over)
 {
-    (void)state;
     start(HA_SYNC_OFF, 0, 44, 30);
     crash(0);
     assert_int_equal(serves_within(31000), 3);
     assert_one_grant_since_the_first();
 }
 
-static void test_a_recovery_beyond_the_limit_is_begun_if_it_is_still_the_quickest(void **state)
+TEST(test_a_recovery_beyond_the_limit_is_begun_if_it_is_still_the_quickest)
 {
-    (void)state;
     start(HA_SYNC_OFF, START_MS, 90, 90);
     pg_of(PRIMARY)->facts.redo_bytes = 400000000;
     crash(20000);
@@ -162,9 +154,8 @@ static void test_a_recovery_beyond_the_limit_is_begun_if_it_is_still_the_quickes
     assert_one_grant_since_the_first();
 }
 
-static void test_a_recovery_that_was_misjudged_gives_way_when_a_replica_is_ready(void **state)
+TEST(test_a_recovery_that_was_misjudged_gives_way_when_a_replica_is_ready)
 {
-    (void)state;
     start(HA_SYNC_OFF, NO_LIMIT, 20, 44);
     crash(200000);
     lab_run(lab, 15000);
@@ -172,9 +163,8 @@ static void test_a_recovery_that_was_misjudged_gives_way_when_a_replica_is_ready
     assert_int_equal(serves_within(6000), 2);
 }
 
-static void test_it_does_not_give_way_so_soon_if_something_would_be_lost(void **state)
+TEST(test_it_does_not_give_way_so_soon_if_something_would_be_lost)
 {
-    (void)state;
     for (int loss = 0; loss < 3; loss++) {
         start(HA_SYNC_OFF, NO_LIMIT, 5, 5);
         pg_of(PRIMARY)->facts.wal_waits = loss == 0;
@@ -189,9 +179,8 @@ static void test_it_does_not_give_way_so_soon_if_something_would_be_lost(void **
 }
 
 /* It has opened for clients in the moment in which it gave way. */
-static void test_what_a_recovery_has_written_before_it_gave_way_is_kept(void **state)
+TEST(test_what_a_recovery_has_written_before_it_gave_way_is_kept)
 {
-    (void)state;
     start(HA_SYNC_OFF, NO_LIMIT, 10, 10);
     crash(200000);
     lab_run(lab, 1000);
@@ -209,17 +198,15 @@ static void crash_without_a_successor(uint64_t recovery_ms)
     crash(recovery_ms);
 }
 
-static void test_a_long_recovery_without_a_successor_goes_on(void **state)
+TEST(test_a_long_recovery_without_a_successor_goes_on)
 {
-    (void)state;
     crash_without_a_successor(4 * START_MS);
     assert_int_equal(serves_within(5 * START_MS), PRIMARY);
     assert_one_grant_since_the_first();
 }
 
-static void test_the_search_of_the_wal_before_a_recovery_is_progress_too(void **state)
+TEST(test_the_search_of_the_wal_before_a_recovery_is_progress_too)
 {
-    (void)state;
     crash_without_a_successor(3 * START_MS);
     lab_run(lab, 200);
     pg_of(PRIMARY)->facts.run = PG_RUN_STOPPED;
@@ -230,18 +217,16 @@ static void test_the_search_of_the_wal_before_a_recovery_is_progress_too(void **
     assert_one_grant_since_the_first();
 }
 
-static void test_it_gives_way_as_soon_as_there_is_one(void **state)
+TEST(test_it_gives_way_as_soon_as_there_is_one)
 {
-    (void)state;
     crash_without_a_successor(10 * START_MS);
     lab_run(lab, 2 * START_MS);
     lab_node(lab, 3)->ha->settings.nofailover = false;
     assert_int_equal(serves_within(TTL_MS / 2), 3);
 }
 
-static void test_a_recovery_that_stands_still_is_begun_again(void **state)
+TEST(test_a_recovery_that_stands_still_is_begun_again)
 {
-    (void)state;
     crash_without_a_successor(10 * START_MS);
     lab_run(lab, 2 * START_MS);
     pg_of(PRIMARY)->recovery_stands = true;
@@ -250,9 +235,8 @@ static void test_a_recovery_that_stands_still_is_begun_again(void **state)
     assert_int_equal(serves_within(START_MS), PRIMARY);
 }
 
-static void test_a_replica_whose_replay_is_held_is_not_waited_for(void **state)
+TEST(test_a_replica_whose_replay_is_held_is_not_waited_for)
 {
-    (void)state;
     start(HA_SYNC_OFF, START_MS, 8, 8);
     pg_of(2)->facts.replay_paused = pg_of(3)->facts.replay_paused = true;
     crash(10 * START_MS);
@@ -261,9 +245,8 @@ static void test_a_replica_whose_replay_is_held_is_not_waited_for(void **state)
     assert_int_not_equal(serves_within(START_MS), PRIMARY);
 }
 
-static void test_a_long_replay_before_a_promotion_goes_on(void **state)
+TEST(test_a_long_replay_before_a_promotion_goes_on)
 {
-    (void)state;
     start(HA_SYNC_OFF, START_MS, 60, 40);
     lab_power_off(lab, PRIMARY);
     assert_int_equal(serves_within(42000), 3);
@@ -272,9 +255,8 @@ static void test_a_long_replay_before_a_promotion_goes_on(void **state)
 
 /* --- Synchronous commits, and what people see --- */
 
-static void test_commits_of_a_new_primary_wait_for_a_replica_that_is_ready(void **state)
+TEST(test_commits_of_a_new_primary_wait_for_a_replica_that_is_ready)
 {
-    (void)state;
     start(HA_SYNC_ON, NO_LIMIT, 44, 0);
     lab->dynamic.keeps_primary = lab_node(lab, PRIMARY)->ha->dynamic.keeps_primary = true;
     crash(0);
@@ -282,42 +264,14 @@ static void test_commits_of_a_new_primary_wait_for_a_replica_that_is_ready(void 
     assert_int_equal(lab_newest(lab, COMMAND_HANDOVER)->command.sync.standbys[0].node, 3);
 }
 
-static void test_the_forecast_tells_how_long_the_successor_would_replay(void **state)
+TEST(test_the_forecast_tells_how_long_the_successor_would_replay)
 {
     struct forecast forecast;
 
-    (void)state;
     start(HA_SYNC_OFF, NO_LIMIT, 90, 40);
     forecast_make(lab_node(lab, PRIMARY)->ha, &forecast);
     assert_int_equal(forecast.successor, 3);
     assert_in_range(forecast.replay_ms, 38000, 41000);
     assert_in_range(forecast.candidates[0].replay_ms, 86000, 91000);
     assert_non_null(strstr(forecast.text, "It first has to replay 7"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_stop_in_a_switchover_to_a_slow_replica_takes_one_that_is_ready),
-        cmocka_unit_test(test_the_primary_starts_in_place_if_the_replicas_would_replay_longer),
-        cmocka_unit_test(test_a_replica_takes_over_if_the_recovery_would_take_longer),
-        cmocka_unit_test(test_one_replica_that_is_ready_is_enough),
-        cmocka_unit_test(test_a_ready_replica_may_first_fetch_the_last_wal),
-        cmocka_unit_test(test_a_slow_replica_is_not_awaited_for_the_last_wal),
-        cmocka_unit_test(test_with_no_time_to_start_a_slow_replica_takes_over),
-        cmocka_unit_test(test_a_recovery_beyond_the_limit_is_begun_if_it_is_still_the_quickest),
-        cmocka_unit_test(test_a_recovery_that_was_misjudged_gives_way_when_a_replica_is_ready),
-        cmocka_unit_test(test_it_does_not_give_way_so_soon_if_something_would_be_lost),
-        cmocka_unit_test(test_what_a_recovery_has_written_before_it_gave_way_is_kept),
-        cmocka_unit_test(test_a_long_recovery_without_a_successor_goes_on),
-        cmocka_unit_test(test_the_search_of_the_wal_before_a_recovery_is_progress_too),
-        cmocka_unit_test(test_it_gives_way_as_soon_as_there_is_one),
-        cmocka_unit_test(test_a_recovery_that_stands_still_is_begun_again),
-        cmocka_unit_test(test_a_replica_whose_replay_is_held_is_not_waited_for),
-        cmocka_unit_test(test_a_long_replay_before_a_promotion_goes_on),
-        cmocka_unit_test(test_commits_of_a_new_primary_wait_for_a_replica_that_is_ready),
-        cmocka_unit_test(test_the_forecast_tells_how_long_the_successor_would_replay),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

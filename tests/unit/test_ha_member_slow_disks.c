@@ -49,9 +49,8 @@ static void assert_replaced(void)
     assert_true(lab_primary(lab) > PRIMARY);
 }
 
-static void test_it_stays_while_it_commits_and_no_disk_is_faster(void **state)
+TEST(test_it_stays_while_it_commits_and_no_disk_is_faster)
 {
-    (void)state;
     for (uint32_t nodes = 1; nodes <= 3; nodes += 2) {
         for (uint64_t sync_ms = SYNC_MS; sync_ms <= 4 * SYNC_MS; sync_ms *= 4) {
             begin(nodes, sync_ms);
@@ -62,7 +61,7 @@ static void test_it_stays_while_it_commits_and_no_disk_is_faster(void **state)
     }
 }
 
-static void test_a_faster_or_unknown_disk_replaces_it_in_the_usual_time(void **state)
+TEST(test_a_faster_or_unknown_disk_replaces_it_in_the_usual_time)
 {
     static const struct {
         uint64_t id;
@@ -74,7 +73,6 @@ static void test_a_faster_or_unknown_disk_replaces_it_in_the_usual_time(void **s
         {PRIMARY, 900        },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         begin(3, SYNC_MS);
         facts(cases[i].id)->disk_sync_took_ms = cases[i].sync_ms;
@@ -83,9 +81,8 @@ static void test_a_faster_or_unknown_disk_replaces_it_in_the_usual_time(void **s
     }
 }
 
-static void test_a_faster_node_that_may_not_take_over_does_not_count(void **state)
+TEST(test_a_faster_node_that_may_not_take_over_does_not_count)
 {
-    (void)state;
     begin(3, SYNC_MS);
     facts(3)->disk_sync_took_ms = 1;
     lab_node(lab, 3)->settings.nofailover = true;
@@ -95,9 +92,8 @@ static void test_a_faster_node_that_may_not_take_over_does_not_count(void **stat
     assert_stays();
 }
 
-static void test_it_is_replaced_if_its_commits_do_not_complete(void **state)
+TEST(test_it_is_replaced_if_its_commits_do_not_complete)
 {
-    (void)state;
     begin(3, SYNC_MS);
     lab_run_long(lab, 20 * SYNC_MS + TIMEOUT_MS + 2000);
     assert_replaced();
@@ -108,18 +104,16 @@ static void test_it_is_replaced_if_its_commits_do_not_complete(void **state)
     assert_replaced();
 }
 
-static void test_it_is_replaced_if_its_slow_disk_begins_to_hang(void **state)
+TEST(test_it_is_replaced_if_its_slow_disk_begins_to_hang)
 {
-    (void)state;
     begin(3, SYNC_MS);
     facts(PRIMARY)->disk_sync_began_ms = lab->now_ms;
     commit_for(2 * SYNC_MS + TIMEOUT_MS + 2000);
     assert_replaced();
 }
 
-static void test_disks_that_all_hang_excuse_nothing(void **state)
+TEST(test_disks_that_all_hang_excuse_nothing)
 {
-    (void)state;
     begin(3, 0);
     for (uint64_t id = 1; id <= 3; id++) {
         facts(id)->disk_sync_began_ms = lab->now_ms;
@@ -128,9 +122,8 @@ static void test_disks_that_all_hang_excuse_nothing(void **state)
     assert_replaced();
 }
 
-static void test_storage_that_recovers_elsewhere_first_leaves_it_the_usual_time(void **state)
+TEST(test_storage_that_recovers_elsewhere_first_leaves_it_the_usual_time)
 {
-    (void)state;
     begin(3, SYNC_MS);
     commit_for(2 * TIMEOUT_MS);
     facts(2)->disk_sync_took_ms = 1;
@@ -140,9 +133,8 @@ static void test_storage_that_recovers_elsewhere_first_leaves_it_the_usual_time(
     assert_replaced();
 }
 
-static void test_standbys_time_their_disks_only_while_the_primary_is_slow(void **state)
+TEST(test_standbys_time_their_disks_only_while_the_primary_is_slow)
 {
-    (void)state;
     begin(3, 0);
     facts(PRIMARY)->disk_sync_took_ms = 10;
     commit_for(2000);
@@ -153,20 +145,4 @@ static void test_standbys_time_their_disks_only_while_the_primary_is_slow(void *
     facts(PRIMARY)->disk_sync_began_ms = 0;
     commit_for(2000);
     assert_false(lab_node(lab, 2)->ha->slots.times_disk);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_it_stays_while_it_commits_and_no_disk_is_faster),
-        cmocka_unit_test(test_a_faster_or_unknown_disk_replaces_it_in_the_usual_time),
-        cmocka_unit_test(test_a_faster_node_that_may_not_take_over_does_not_count),
-        cmocka_unit_test(test_it_is_replaced_if_its_commits_do_not_complete),
-        cmocka_unit_test(test_it_is_replaced_if_its_slow_disk_begins_to_hang),
-        cmocka_unit_test(test_disks_that_all_hang_excuse_nothing),
-        cmocka_unit_test(test_storage_that_recovers_elsewhere_first_leaves_it_the_usual_time),
-        cmocka_unit_test(test_standbys_time_their_disks_only_while_the_primary_is_slow),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

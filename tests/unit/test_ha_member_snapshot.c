@@ -42,11 +42,10 @@ static bool offers_reads(const struct lab_node *node)
     return health.replica;
 }
 
-static void test_a_writer_that_ends_before_its_successor_waits_for_reinit(void **state)
+TEST(test_a_writer_that_ends_before_its_successor_waits_for_reinit)
 {
     struct lab_node *old = begin(PAGE_LSN + 400);
 
-    (void)state;
     old->pg.comparison = PG_RESULT_REFUSED;
     replace(old, 200);
     assert_int_equal(old->pg.facts.run, PG_RUN_STOPPED);
@@ -56,22 +55,20 @@ static void test_a_writer_that_ends_before_its_successor_waits_for_reinit(void *
     lab_until(lab, lab_all_is_well, 20000);
 }
 
-static void test_half_a_record_on_the_successor_costs_no_clone(void **state)
+TEST(test_half_a_record_on_the_successor_costs_no_clone)
 {
     struct lab_node *old = begin(PAGE_LSN);
 
-    (void)state;
     replace(old, 200);
     assert_true(lab_all_is_well(lab));
     assert_int_equal(old->pg.compare_count, 1);
     assert_int_equal(old->pg.clone_count, 0);
 }
 
-static void test_a_writer_waits_for_an_answer_and_follows_if_the_wal_is_gone(void **state)
+TEST(test_a_writer_waits_for_an_answer_and_follows_if_the_wal_is_gone)
 {
     struct lab_node *old = begin(PAGE_LSN + 400);
 
-    (void)state;
     old->pg.comparison = PG_RESULT_FAILED;
     replace(old, 0);
     assert_int_equal(old->pg.facts.run, PG_RUN_STOPPED);
@@ -89,33 +86,30 @@ static void crash_with_most_wal(struct lab_node *old, enum pg_result comparison)
     assert_int_equal(old->pg.compare_count, 1);
 }
 
-static void test_a_writer_with_more_but_other_wal_does_not_go_on(void **state)
+TEST(test_a_writer_with_more_but_other_wal_does_not_go_on)
 {
     struct lab_node *old = begin(PAGE_LSN + 400);
 
-    (void)state;
     crash_with_most_wal(old, PG_RESULT_DIVERGED);
     assert_true(lab_somebody_serves(lab));
     assert_int_not_equal(lab_primary(lab), old->id);
     assert_int_equal(old->pg.facts.run, PG_RUN_STOPPED);
 }
 
-static void test_a_replica_that_does_not_answer_keeps_no_primary_down(void **state)
+TEST(test_a_replica_that_does_not_answer_keeps_no_primary_down)
 {
     struct lab_node *old = begin(PAGE_LSN + 400);
 
-    (void)state;
     crash_with_most_wal(old, PG_RESULT_FAILED);
     assert_int_equal(lab_primary(lab), old->id);
 }
 
-static void test_without_another_candidate_only_an_operator_promotes_it(void **state)
+TEST(test_without_another_candidate_only_an_operator_promotes_it)
 {
     struct lab_node *old = begin(PAGE_LSN + 400);
     uint64_t successor;
     uint32_t grants;
 
-    (void)state;
     old->pg.comparison = PG_RESULT_DIVERGED;
     replace(old, 0);
     assert_non_null(strstr(old->ha->why_failed, "its WAL diverged"));
@@ -163,25 +157,9 @@ static bool offers_reads_without_successor(bool hands_over, uint64_t more_bytes)
     return offers_reads(old);
 }
 
-static void test_only_wal_that_ends_at_the_handover_is_read_without_a_comparison(void **state)
+TEST(test_only_wal_that_ends_at_the_handover_is_read_without_a_comparison)
 {
-    (void)state;
     assert_false(offers_reads_without_successor(false, 0));
     assert_false(offers_reads_without_successor(true, 200));
     assert_true(offers_reads_without_successor(true, 0));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_writer_that_ends_before_its_successor_waits_for_reinit),
-        cmocka_unit_test(test_half_a_record_on_the_successor_costs_no_clone),
-        cmocka_unit_test(test_a_writer_waits_for_an_answer_and_follows_if_the_wal_is_gone),
-        cmocka_unit_test(test_a_writer_with_more_but_other_wal_does_not_go_on),
-        cmocka_unit_test(test_a_replica_that_does_not_answer_keeps_no_primary_down),
-        cmocka_unit_test(test_without_another_candidate_only_an_operator_promotes_it),
-        cmocka_unit_test(test_only_wal_that_ends_at_the_handover_is_read_without_a_comparison),
-    };
-
-    return cmocka_run_group_tests_name("ha/snapshot", tests, NULL, NULL);
 }

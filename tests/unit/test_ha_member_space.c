@@ -41,12 +41,12 @@ static void begin(uint32_t count)
     settle();
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     begin(3);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 /* Its WAL receiver fails, and the server runs on. The primary's data just fit. */
 static void fill(uint64_t id)
@@ -107,9 +107,8 @@ static void assert_cloned_soon(uint64_t id)
     assert_int_equal(clones(id), 1);
 }
 
-static void test_it_is_cloned_after_five_minutes(void **state)
+TEST(test_it_is_cloned_after_five_minutes)
 {
-    (void)state;
     fill(2);
     live(5 * MINUTE_MS - 1000);
     assert_int_equal(clones(2), 0);
@@ -117,9 +116,8 @@ static void test_it_is_cloned_after_five_minutes(void **state)
     assert_true(lab_all_is_well(lab));
 }
 
-static void test_so_is_one_whose_replay_dies(void **state)
+TEST(test_so_is_one_whose_replay_dies)
 {
-    (void)state;
     fill(2);
     pg(2)->machine_at_fault = true;
     lab_postgres_dies(lab, 2);
@@ -128,9 +126,8 @@ static void test_so_is_one_whose_replay_dies(void **state)
     assert_cloned_soon(2);
 }
 
-static void test_two_with_the_same_wal_go_one_after_the_other(void **state)
+TEST(test_two_with_the_same_wal_go_one_after_the_other)
 {
-    (void)state;
     fill(2);
     fill(3);
     live(6 * MINUTE_MS);
@@ -148,9 +145,8 @@ static void fill_with_less_wal_first(uint64_t laggard, uint64_t other)
     lab->write_bytes = 0;
 }
 
-static void test_the_one_with_more_wal_waits_for_the_other(void **state)
+TEST(test_the_one_with_more_wal_waits_for_the_other)
 {
-    (void)state;
     fill_with_less_wal_first(3, 2);
     facts(3)->has_apply_delay = true;
     assert_kept(2, "fewer than two other nodes");
@@ -159,9 +155,8 @@ static void test_the_one_with_more_wal_waits_for_the_other(void **state)
     assert_int_equal(clones(3), 0);
 }
 
-static void test_it_waits_for_ever_while_synchronous_commits_count_on_it(void **state)
+TEST(test_it_waits_for_ever_while_synchronous_commits_count_on_it)
 {
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.sync_mode = HA_SYNC_QUORUM;
     lab->dynamic.sync_strict = true;
@@ -175,9 +170,8 @@ static void test_it_waits_for_ever_while_synchronous_commits_count_on_it(void **
     assert_kept(2, "fewer than two other nodes");
 }
 
-static void test_the_data_must_fit_with_a_tenth_to_spare(void **state)
+TEST(test_the_data_must_fit_with_a_tenth_to_spare)
 {
-    (void)state;
     fill(2);
     facts(PRIMARY)->space.size.data_bytes += MB;
     assert_kept(2, "would not fit");
@@ -185,17 +179,15 @@ static void test_the_data_must_fit_with_a_tenth_to_spare(void **state)
     assert_cloned_soon(2);
 }
 
-static void test_the_size_must_be_known(void **state)
+TEST(test_the_size_must_be_known)
 {
-    (void)state;
     fill(2);
     facts(PRIMARY)->space.size.data_bytes = 0;
     assert_kept(2, "has not reported the size");
 }
 
-static void test_tablespaces_must_fit_too(void **state)
+TEST(test_tablespaces_must_fit_too)
 {
-    (void)state;
     fill(2);
     facts(PRIMARY)->space.size.tablespace_bytes = 100 * MB;
     assert_kept(2, "would not fit");
@@ -205,17 +197,15 @@ static void test_tablespaces_must_fit_too(void **state)
     assert_cloned_soon(2);
 }
 
-static void test_a_cluster_of_two_keeps_its_files(void **state)
+TEST(test_a_cluster_of_two_keeps_its_files)
 {
-    (void)state;
     begin(2);
     fill(2);
     assert_kept(2, "fewer than two other nodes");
 }
 
-static void test_a_node_that_is_off_is_no_copy(void **state)
+TEST(test_a_node_that_is_off_is_no_copy)
 {
-    (void)state;
     fill(2);
     fill(3);
     live(MINUTE_MS);
@@ -228,17 +218,15 @@ static void damage_pages(uint64_t id)
     findings_add(&facts(id)->findings, FINDING_PAGES_DAMAGED, "shop", "");
 }
 
-static void test_a_replica_with_damaged_pages_is_no_copy(void **state)
+TEST(test_a_replica_with_damaged_pages_is_no_copy)
 {
-    (void)state;
     fill(2);
     damage_pages(3);
     assert_kept(2, "fewer than two other nodes");
 }
 
-static void test_nor_is_a_full_one(void **state)
+TEST(test_nor_is_a_full_one)
 {
-    (void)state;
     fill(2);
     fill(3);
     facts(3)->has_apply_delay = true;
@@ -246,27 +234,24 @@ static void test_nor_is_a_full_one(void **state)
     assert_kept(2, "fewer than two other nodes");
 }
 
-static void test_nor_is_a_full_one_whose_files_end_its_server(void **state)
+TEST(test_nor_is_a_full_one_whose_files_end_its_server)
 {
-    (void)state;
     fill(2);
     fill(3);
     facts(3)->has_apply_delay = facts(3)->files_at_fault = true;
     assert_kept(2, "fewer than two other nodes");
 }
 
-static void test_a_damaged_primary_is_not_cloned_even_with_two_other_copies(void **state)
+TEST(test_a_damaged_primary_is_not_cloned_even_with_two_other_copies)
 {
-    (void)state;
     begin(4);
     fill(2);
     damage_pages(PRIMARY);
     assert_kept(2, "no primary with undamaged data");
 }
 
-static void test_a_delayed_replica_is_kept(void **state)
+TEST(test_a_delayed_replica_is_kept)
 {
-    (void)state;
     fill(2);
     facts(2)->has_apply_delay = true;
     assert_kept(2, "delayed");
@@ -275,9 +260,8 @@ static void test_a_delayed_replica_is_kept(void **state)
     assert_kept(2, "delayed");
 }
 
-static void test_a_replay_that_is_paused_or_waits_for_a_query_is_kept(void **state)
+TEST(test_a_replay_that_is_paused_or_waits_for_a_query_is_kept)
 {
-    (void)state;
     fill(2);
     facts(2)->replay_paused = true;
     assert_kept(2, "is paused, or blocked");
@@ -286,9 +270,8 @@ static void test_a_replay_that_is_paused_or_waits_for_a_query_is_kept(void **sta
     assert_kept(2, "is paused, or blocked");
 }
 
-static void test_a_former_primary_is_kept(void **state)
+TEST(test_a_former_primary_is_kept)
 {
-    (void)state;
     begin(4);
     lab_power_off(lab, PRIMARY);
     lab_run(lab, 10000);
@@ -315,18 +298,16 @@ static void fill_and_replace_primary(void)
     facts(3)->space.size.data_bytes = 1000 * MB;
 }
 
-static void test_one_that_has_not_reached_the_new_timeline_is_cloned(void **state)
+TEST(test_one_that_has_not_reached_the_new_timeline_is_cloned)
 {
-    (void)state;
     fill_and_replace_primary();
     pg(2)->stop_ms = 3000;
     live(5 * MINUTE_MS);
     assert_int_equal(clones(2), 1);
 }
 
-static void test_but_not_if_its_files_show_wal_behind_the_fork(void **state)
+TEST(test_but_not_if_its_files_show_wal_behind_the_fork)
 {
-    (void)state;
     fill_and_replace_primary();
     for (int i = 0; i < 40000 && pg(2)->action.kind != PG_ACTION_STOP; i++) {
         lab_step(lab);
@@ -346,9 +327,8 @@ static void set_everywhere(bool pause, bool clones_without_wal)
     }
 }
 
-static void test_nothing_is_cloned_in_a_pause_or_against_the_setting(void **state)
+TEST(test_nothing_is_cloned_in_a_pause_or_against_the_setting)
 {
-    (void)state;
     fill(2);
     set_everywhere(true, true);
     assert_kept(2, "the cluster is paused");
@@ -356,9 +336,8 @@ static void test_nothing_is_cloned_in_a_pause_or_against_the_setting(void **stat
     assert_kept(2, "remove_data_directory_on_missing_wal");
 }
 
-static void test_a_full_replica_that_keeps_up_is_left_alone(void **state)
+TEST(test_a_full_replica_that_keeps_up_is_left_alone)
 {
-    (void)state;
     fill(2);
     live(4 * MINUTE_MS);
     pg(2)->gets_no_wal = false; /* It reuses segments. */
@@ -369,9 +348,8 @@ static void test_a_full_replica_that_keeps_up_is_left_alone(void **state)
     assert_int_equal(clones(2), 0);
 }
 
-static void test_progress_begins_the_five_minutes_again(void **state)
+TEST(test_progress_begins_the_five_minutes_again)
 {
-    (void)state;
     pg(PRIMARY)->lsn += 100 * MB;
     fill(2);
     live(4 * MINUTE_MS);
@@ -382,18 +360,16 @@ static void test_progress_begins_the_five_minutes_again(void **state)
     assert_cloned_soon(2);
 }
 
-static void test_a_replay_that_is_at_work_is_not_stuck(void **state)
+TEST(test_a_replay_that_is_at_work_is_not_stuck)
 {
-    (void)state;
     fill(2);
     pg(2)->unreplayed_bytes = 1000;
     live(7 * MINUTE_MS);
     assert_int_equal(clones(2), 0);
 }
 
-static void test_a_start_that_is_at_work_is_not_ended(void **state)
+TEST(test_a_start_that_is_at_work_is_not_ended)
 {
-    (void)state;
     fill(2);
     live(MINUTE_MS);
     pg(2)->needs_wal = pg(2)->stalled = true;
@@ -403,9 +379,8 @@ static void test_a_start_that_is_at_work_is_not_ended(void **state)
     assert_int_equal(clones(2), 0);
 }
 
-static void test_a_volume_that_was_enlarged_needs_no_clone(void **state)
+TEST(test_a_volume_that_was_enlarged_needs_no_clone)
 {
-    (void)state;
     fill(2);
     live(4 * MINUTE_MS);
     facts(2)->space.is_full = false; /* It cannot connect for another reason. */
@@ -413,9 +388,8 @@ static void test_a_volume_that_was_enlarged_needs_no_clone(void **state)
     assert_int_equal(clones(2), 0);
 }
 
-static void test_a_copy_that_is_lost_during_the_stop_calls_the_clone_off(void **state)
+TEST(test_a_copy_that_is_lost_during_the_stop_calls_the_clone_off)
 {
-    (void)state;
     fill(2);
     pg(2)->stop_ms = 20000;
     live(5 * MINUTE_MS + 5000);
@@ -431,9 +405,8 @@ static void lose_wal(uint64_t id)
     pg(id)->wal_removed = true;
 }
 
-static void test_two_that_have_lost_their_wal_count_for_each_other(void **state)
+TEST(test_two_that_have_lost_their_wal_count_for_each_other)
 {
-    (void)state;
     for (uint64_t id = 2; id <= 3; id++) {
         fill(id);
         lose_wal(id);
@@ -445,9 +418,8 @@ static void test_two_that_have_lost_their_wal_count_for_each_other(void **state)
     assert_int_equal(clones(2) + clones(3), 2);
 }
 
-static void test_so_do_two_whose_restartpoints_have_freed_much(void **state)
+TEST(test_so_do_two_whose_restartpoints_have_freed_much)
 {
-    (void)state;
     pg(PRIMARY)->lsn += 100 * MB;
     fill(2);
     fill(3);
@@ -462,9 +434,8 @@ static void test_so_do_two_whose_restartpoints_have_freed_much(void **state)
     assert_int_equal(clones(2) + clones(3), 2);
 }
 
-static void test_lost_wal_is_no_way_around_the_delay_or_the_size(void **state)
+TEST(test_lost_wal_is_no_way_around_the_delay_or_the_size)
 {
-    (void)state;
     fill(2);
     lose_wal(2);
     facts(2)->has_apply_delay = true;
@@ -474,11 +445,10 @@ static void test_lost_wal_is_no_way_around_the_delay_or_the_size(void **state)
     assert_kept(2, "would not fit");
 }
 
-static void test_the_primary_learns_which_slot_is_of_a_full_member(void **state)
+TEST(test_the_primary_learns_which_slot_is_of_a_full_member)
 {
     const struct pg_slots *slots = &lab_node(lab, PRIMARY)->ha->slots;
 
-    (void)state;
     assert_false(slots->wants_size || slots->items[0].is_full);
     fill(2);
     live(2000);
@@ -494,21 +464,19 @@ static const char *codes_of(uint64_t id, struct ha_view *view)
     return found_codes(&view->members[id - 1].findings);
 }
 
-static void test_the_slot_of_a_member_is_not_called_forgotten(void **state)
+TEST(test_the_slot_of_a_member_is_not_called_forgotten)
 {
     struct ha_view view;
 
-    (void)state;
     facts(PRIMARY)->clients.uses[PG_USE_SLOT] = (struct pg_use){"n2", .used = 20000 * MB};
     lab_run(lab, 1500);
     assert_string_equal(codes_of(PRIMARY, &view), "down_member_keeps_wal");
 }
 
-static void test_the_slot_of_a_full_member_is_not_blamed_for_wal_keep_size(void **state)
+TEST(test_the_slot_of_a_full_member_is_not_blamed_for_wal_keep_size)
 {
     struct ha_view view;
 
-    (void)state;
     lab_node(lab, PRIMARY)->ha->surroundings.wal_size_bytes = 800 * MB;
     facts(PRIMARY)->clients.uses[PG_USE_SLOT] = (struct pg_use){"n2", .used = 128 * MB};
     lab_run(lab, 1500);
@@ -518,11 +486,10 @@ static void test_the_slot_of_a_full_member_is_not_blamed_for_wal_keep_size(void 
     assert_string_equal(codes_of(PRIMARY, &view), "");
 }
 
-static void test_no_worse_finding_hides_what_has_filled_the_disk(void **state)
+TEST(test_no_worse_finding_hides_what_has_filled_the_disk)
 {
     struct ha_view view;
 
-    (void)state;
     findings_add(
         &facts(PRIMARY)->findings, FINDING_DISK_NEARLY_FULL, "pg_wal", "; tables have grown");
     facts(PRIMARY)->wal_lacks_room = true;
@@ -550,9 +517,8 @@ static bool says(uint64_t id, const char *words)
     return strstr(view.members[id - 1].problem, words) != NULL;
 }
 
-static void test_one_that_waits_for_its_clone_says_when_it_comes(void **state)
+TEST(test_one_that_waits_for_its_clone_says_when_it_comes)
 {
-    (void)state;
     fill_and_lose_wal(2);
     fill_and_lose_wal(3);
     live(MINUTE_MS + 10000);
@@ -563,9 +529,8 @@ static void test_one_that_waits_for_its_clone_says_when_it_comes(void **state)
     assert_cloned_soon(2);
 }
 
-static void test_no_clone_is_promised_while_something_prevents_it(void **state)
+TEST(test_no_clone_is_promised_while_something_prevents_it)
 {
-    (void)state;
     fill_and_lose_wal(2);
     fill_and_lose_wal(3);
     facts(PRIMARY)->space.size.data_bytes += MB;
@@ -580,11 +545,10 @@ static void test_no_clone_is_promised_while_something_prevents_it(void **state)
     assert_false(says(2, "will be cloned") || says(3, "will be cloned"));
 }
 
-static void test_a_crash_for_lack_of_space_is_called_that(void **state)
+TEST(test_a_crash_for_lack_of_space_is_called_that)
 {
     struct ha_view view;
 
-    (void)state;
     pg(2)->hangs = facts(2)->space.was_full_at_crash = true;
     lab_postgres_dies(lab, 2);
     lab_run(lab, 1500);
@@ -592,62 +556,14 @@ static void test_a_crash_for_lack_of_space_is_called_that(void **state)
     assert_non_null(strstr(view.members[1].problem, "it ran out of disk space"));
 }
 
-static void test_a_low_disk_and_a_near_wraparound_are_warnings(void **state)
+TEST(test_a_low_disk_and_a_near_wraparound_are_warnings)
 {
     struct finding one;
 
-    (void)state;
     finding_make(&one, FINDING_DISK_LOW, "pg_wal", "90", "");
     assert_int_equal(one.level, FINDING_WARNING);
     finding_make(&one, FINDING_WRAPAROUND_NEAR, "shop", "");
     assert_int_equal(one.level, FINDING_WARNING);
     finding_make(&one, FINDING_PAGES_DAMAGED, "shop", "");
     assert_int_equal(one.level, FINDING_WARNING);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_it_is_cloned_after_five_minutes),
-        TEST(test_so_is_one_whose_replay_dies),
-        TEST(test_two_with_the_same_wal_go_one_after_the_other),
-        TEST(test_the_one_with_more_wal_waits_for_the_other),
-        TEST(test_it_waits_for_ever_while_synchronous_commits_count_on_it),
-        TEST(test_the_data_must_fit_with_a_tenth_to_spare),
-        TEST(test_the_size_must_be_known),
-        TEST(test_tablespaces_must_fit_too),
-        TEST(test_a_cluster_of_two_keeps_its_files),
-        TEST(test_a_node_that_is_off_is_no_copy),
-        TEST(test_a_replica_with_damaged_pages_is_no_copy),
-        TEST(test_nor_is_a_full_one),
-        TEST(test_nor_is_a_full_one_whose_files_end_its_server),
-        TEST(test_a_damaged_primary_is_not_cloned_even_with_two_other_copies),
-        TEST(test_a_delayed_replica_is_kept),
-        TEST(test_a_replay_that_is_paused_or_waits_for_a_query_is_kept),
-        TEST(test_a_former_primary_is_kept),
-        TEST(test_one_that_has_not_reached_the_new_timeline_is_cloned),
-        TEST(test_but_not_if_its_files_show_wal_behind_the_fork),
-        TEST(test_nothing_is_cloned_in_a_pause_or_against_the_setting),
-        TEST(test_a_full_replica_that_keeps_up_is_left_alone),
-        TEST(test_progress_begins_the_five_minutes_again),
-        TEST(test_a_replay_that_is_at_work_is_not_stuck),
-        TEST(test_a_start_that_is_at_work_is_not_ended),
-        TEST(test_a_volume_that_was_enlarged_needs_no_clone),
-        TEST(test_a_copy_that_is_lost_during_the_stop_calls_the_clone_off),
-        TEST(test_two_that_have_lost_their_wal_count_for_each_other),
-        TEST(test_so_do_two_whose_restartpoints_have_freed_much),
-        TEST(test_lost_wal_is_no_way_around_the_delay_or_the_size),
-        TEST(test_the_primary_learns_which_slot_is_of_a_full_member),
-        TEST(test_the_slot_of_a_member_is_not_called_forgotten),
-        TEST(test_the_slot_of_a_full_member_is_not_blamed_for_wal_keep_size),
-        TEST(test_no_worse_finding_hides_what_has_filled_the_disk),
-        TEST(test_one_that_waits_for_its_clone_says_when_it_comes),
-        TEST(test_no_clone_is_promised_while_something_prevents_it),
-        TEST(test_a_crash_for_lack_of_space_is_called_that),
-        TEST(test_a_low_disk_and_a_near_wraparound_are_warnings),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,21 +46,19 @@ static void make_standby_lab(void)
     }
 }
 
-static int begin_as_standby(void **state)
+static void begin_as_standby(void)
 {
-    (void)state;
     make_standby_lab();
     lab_until(lab, lab_all_follow_outside, 15000);
-    return 0;
 }
 
-static int begin_as_primary(void **state)
+AROUND_EACH_TEST(begin_as_standby, NULL);
+
+static void begin_as_primary(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 2 * TTL_MS);
-    return 0;
 }
 
 static uint32_t count_writable_starts(void)
@@ -73,12 +71,11 @@ static uint32_t count_writable_starts(void)
     return count;
 }
 
-static void test_a_cluster_is_made_from_the_primary_outside(void **state)
+TEST(test_a_cluster_is_made_from_the_primary_outside)
 {
     const uint64_t leader = lab_standby_leader(lab);
     struct ha_health health;
 
-    (void)state;
     assert_int_equal(lab_primary(lab), 0);
     assert_int_equal(count_writable_starts(), 0);
     assert_int_equal(lab_count(lab, COMMAND_INIT), 0);
@@ -91,11 +88,10 @@ static void test_a_cluster_is_made_from_the_primary_outside(void **state)
 }
 
 /* Patroni has left them so. No member is writable, and none is missing. */
-static void test_standbys_that_stream_from_outside_already_get_a_leader(void **state)
+TEST(test_standbys_that_stream_from_outside_already_get_a_leader)
 {
     static struct lab_pg running[3];
 
-    (void)state;
     for (uint32_t i = 0; i < ARRAY_SIZE(running); i++) {
         running[i] = lab->nodes[i].pg;
         running[i].facts.record = (struct pg_record){.data_dir_id = i + 1};
@@ -114,11 +110,10 @@ static void test_standbys_that_stream_from_outside_already_get_a_leader(void **s
 }
 
 /* With an archive it never streams, so the reason would stay for ever. */
-static void test_a_new_leader_forgets_why_it_could_not_follow_the_last_one(void **state)
+TEST(test_a_new_leader_forgets_why_it_could_not_follow_the_last_one)
 {
     const uint64_t old = lab_standby_leader(lab);
 
-    (void)state;
     lab_power_off(lab, old);
     for (uint32_t i = 0; i < lab->node_count; i++) {
         lab->nodes[i].pg.gets_no_wal = true;
@@ -135,11 +130,10 @@ static void test_a_new_leader_forgets_why_it_could_not_follow_the_last_one(void 
 }
 
 /* Nothing is there yet that could be promoted. */
-static void test_a_site_that_is_lost_during_the_first_copy_is_no_reason_to_promote(void **state)
+TEST_WITH(test_a_site_that_is_lost_during_the_first_copy_is_no_reason_to_promote, NULL, NULL)
 {
     static struct ha_view view;
 
-    (void)state;
     make_standby_lab();
     lab->outside.cut = true;
     lab_run(lab, 10000);
@@ -150,9 +144,8 @@ static void test_a_site_that_is_lost_during_the_first_copy_is_no_reason_to_promo
 }
 
 /* Somebody took it for lost, and no node had data that could be promoted. */
-static void test_nodes_without_data_follow_outside_again_when_the_section_is_back(void **state)
+TEST(test_nodes_without_data_follow_outside_again_when_the_section_is_back)
 {
-    (void)state;
     for (uint64_t id = 1; id <= lab->node_count; id++) {
         struct lab_pg *pg = &lab_node(lab, id)->pg;
 
@@ -176,9 +169,8 @@ static void test_nodes_without_data_follow_outside_again_when_the_section_is_bac
 }
 
 /* Seed 7002866. */
-static void test_a_standby_cluster_with_nothing_but_forks_gets_a_leader(void **state)
+TEST(test_a_standby_cluster_with_nothing_but_forks_gets_a_leader)
 {
-    (void)state;
     for (uint64_t id = 1; id <= lab->node_count; id++) {
         lab_power_off(lab, id);
         lab_node(lab, id)->pg.facts.record.forked = true;
@@ -197,9 +189,8 @@ static void test_a_standby_cluster_with_nothing_but_forks_gets_a_leader(void **s
 }
 
 /* A new standby cluster waits for every voter, so it has to become a member without a leader. */
-static void test_a_voter_that_lost_its_store_before_it_spoke_is_let_in(void **state)
+TEST_WITH(test_a_voter_that_lost_its_store_before_it_spoke_is_let_in, NULL, NULL)
 {
-    (void)state;
     make_standby_lab();
     lab_daemon_dies(lab, 3);
     lab_run(lab, 10000);
@@ -210,11 +201,10 @@ static void test_a_voter_that_lost_its_store_before_it_spoke_is_let_in(void **st
     assert_true(lab_node(lab, lab->leader)->noted[HA_NOTE_MEMBER_CHANGE] > 0);
 }
 
-static void test_its_leader_is_promoted_when_the_section_goes(void **state)
+TEST(test_its_leader_is_promoted_when_the_section_goes)
 {
     const uint64_t leader = lab_standby_leader(lab);
 
-    (void)state;
     configure(false);
     lab_until(lab, lab_somebody_serves, 1000);
     assert_int_equal(lab_primary(lab), leader);
@@ -232,11 +222,10 @@ static bool replica_is_told_to_follow(const struct lab *any)
 
 /* The server outside is asked whether it has this end. Of a server that somebody else started and
  * that lets nobody in yet, only the files tell it. */
-static void test_a_replica_follows_only_with_a_known_end(void **state)
+TEST(test_a_replica_follows_only_with_a_known_end)
 {
     struct lab_node *node = lab_node(lab, lab_standby_leader(lab) == 1 ? 2 : 1);
 
-    (void)state;
     node->pg.upstream = 0;
     node->pg.facts.start_id = ++node->pg.start_count;
     node->pg.facts.run = PG_RUN_STARTING;
@@ -247,11 +236,10 @@ static void test_a_replica_follows_only_with_a_known_end(void **state)
 }
 
 /* Nothing there could still write, so nobody waits for the end of its lease. */
-static void test_another_node_leads_soon_after_the_leader_is_lost(void **state)
+TEST(test_another_node_leads_soon_after_the_leader_is_lost)
 {
     const uint64_t leader = lab_standby_leader(lab);
 
-    (void)state;
     lab_power_off(lab, leader);
     lab_run(lab, 100);
     lab_until(lab, lab_all_follow_outside, TTL_MS);
@@ -261,11 +249,10 @@ static void test_another_node_leads_soon_after_the_leader_is_lost(void **state)
     lab_until(lab, lab_all_follow_outside, 10000);
 }
 
-static void test_it_is_promoted_while_its_leader_and_the_primary_outside_are_lost(void **state)
+TEST(test_it_is_promoted_while_its_leader_and_the_primary_outside_are_lost)
 {
     const uint64_t leader = lab_standby_leader(lab);
 
-    (void)state;
     lab->outside.cut = true;
     lab_power_off(lab, leader);
     lab_run(lab, 100);
@@ -287,9 +274,8 @@ static bool is_revoked(const struct lab *some_lab)
 }
 
 /* Rule 31: it has not shown that the lease of the primary before it is over. */
-static void test_a_standby_leader_that_never_served_fences_nothing(void **state)
+TEST_WITH(test_a_standby_leader_that_never_served_fences_nothing, NULL, NULL)
 {
-    (void)state;
     lab = lab_new(5);
     lab_until(lab, lab_all_is_well, 10000);
     lab_node(lab, lab_primary(lab))->cut = true;
@@ -304,12 +290,11 @@ static void test_a_standby_leader_that_never_served_fences_nothing(void **state)
     assert_false(lab_cluster(lab)->last.fenced);
 }
 
-static void test_a_switchover_moves_the_standby_leader(void **state)
+TEST(test_a_switchover_moves_the_standby_leader)
 {
     const uint64_t leader = lab_standby_leader(lab);
     const uint64_t to = leader % 3 + 1;
 
-    (void)state;
     lab_switchover(lab, lab->leader, leader, to, REQUEST_ID);
     lab_run(lab, 1500);
     lab_until(lab, lab_all_follow_outside, 3000);
@@ -317,22 +302,20 @@ static void test_a_switchover_moves_the_standby_leader(void **state)
     assert_int_equal(cluster_outcome(lab_cluster(lab), REQUEST_ID)->code, 200);
 }
 
-static void test_what_is_left_of_a_killed_standby_leader_is_ended(void **state)
+TEST(test_what_is_left_of_a_killed_standby_leader_is_ended)
 {
     struct lab_pg *pg = &lab_node(lab, lab_standby_leader(lab))->pg;
 
-    (void)state;
     pg->facts.run = PG_RUN_DYING;
     pg->facts.sql_ok = false;
     lab_run(lab, 1000);
     lab_until(lab, lab_all_follow_outside, 10000);
 }
 
-static void test_a_daemon_that_leaves_lets_another_node_lead(void **state)
+TEST(test_a_daemon_that_leaves_lets_another_node_lead)
 {
     const uint64_t leader = lab_standby_leader(lab);
 
-    (void)state;
     lab_local(lab, leader, HA_LOCAL_LEAVE, REQUEST_ID);
     lab_run(lab, 1500);
     assert_true(lab_node(lab, leader)->left);
@@ -341,11 +324,10 @@ static void test_a_daemon_that_leaves_lets_another_node_lead(void **state)
     assert_int_not_equal(lab_standby_leader(lab), leader);
 }
 
-static void test_the_primary_stops_in_order_and_follows(void **state)
+TEST_WITH(test_the_primary_stops_in_order_and_follows, begin_as_primary, NULL)
 {
     const uint64_t primary = lab_primary(lab);
 
-    (void)state;
     lab->outside.pg.lsn = lab_node(lab, primary)->pg.lsn + 1000000;
     configure(true);
     lab_until(lab, lab_all_follow_outside, 5000);
@@ -355,11 +337,10 @@ static void test_the_primary_stops_in_order_and_follows(void **state)
 }
 
 /* No other node could bring its last WAL into an archive. */
-static void test_a_primary_that_dies_in_a_demotion_ends_it_itself(void **state)
+TEST_WITH(test_a_primary_that_dies_in_a_demotion_ends_it_itself, begin_as_primary, NULL)
 {
     const uint64_t primary = lab_primary(lab);
 
-    (void)state;
     lab->outside.cut = true;
     configure(true);
     lab_run(lab, TTL_MS);
@@ -385,32 +366,31 @@ static uint64_t lose_primary_in_a_demotion(void)
     return primary;
 }
 
-static void test_so_does_one_that_is_back_before_the_next_grant(void **state)
+TEST_WITH(test_so_does_one_that_is_back_before_the_next_grant, begin_as_primary, NULL)
 {
     const uint64_t primary = lose_primary_in_a_demotion();
 
-    (void)state;
     lab_until(lab, is_revoked, 10 * TTL_MS);
     lab_power_on(lab, primary);
     lab_until(lab, lab_all_follow_outside, 15000);
     assert_int_equal(lab_standby_leader(lab), primary);
 }
 
-static void test_the_successor_of_one_that_is_lost_knows_that_it_was_not_the_primary(void **state)
+TEST_WITH(
+    test_the_successor_of_one_that_is_lost_knows_that_it_was_not_the_primary, begin_as_primary,
+    NULL)
 {
-    (void)state;
     (void)lose_primary_in_a_demotion();
     lab_until(lab, lab_all_follow_outside, 15000);
     assert_int_equal(lab_node(lab, lab_standby_leader(lab))->pg.demotion, PG_DEMOTION_TAKEN_OVER);
 }
 
 /* Somebody has mistyped its name. */
-static void test_the_primary_stays_while_the_other_site_does_not_answer(void **state)
+TEST_WITH(test_the_primary_stays_while_the_other_site_does_not_answer, begin_as_primary, NULL)
 {
     const uint64_t primary = lab_primary(lab);
     static struct ha_view view;
 
-    (void)state;
     lab->outside.cut = true;
     configure(true);
     lab_run(lab, 20 * TTL_MS);
@@ -424,12 +404,11 @@ static void test_the_primary_stays_while_the_other_site_does_not_answer(void **s
 
 /* Both were promoted, and took the same number for their timelines. The leader cannot be asked to
  * rebuild itself. */
-static void test_a_leader_that_cannot_be_rewound_names_the_setting_that_helps(void **state)
+TEST_WITH(test_a_leader_that_cannot_be_rewound_names_the_setting_that_helps, begin_as_primary, NULL)
 {
     const uint64_t primary = lab_primary(lab);
     struct lab_node *node = lab_node(lab, primary);
 
-    (void)state;
     lab->dynamic.clone_diverged = false;
     lab->outside.pg.lsn = node->pg.lsn + 1000000;
     node->pg.has_strayed = node->pg.refuses_rewind = true;
@@ -441,9 +420,8 @@ static void test_a_leader_that_cannot_be_rewound_names_the_setting_that_helps(vo
 }
 
 /* Site B was promoted without the last commits of this one. */
-static void test_what_the_primary_outside_does_not_have_is_rewound(void **state)
+TEST_WITH(test_what_the_primary_outside_does_not_have_is_rewound, begin_as_primary, NULL)
 {
-    (void)state;
     lab->outside.pg.lsn = lab_node(lab, 1)->pg.lsn + 1000000;
     lab->outside.pg.timeline = 2;
     lab->outside.pg.history = 1U << 2;
@@ -459,12 +437,11 @@ static void test_what_the_primary_outside_does_not_have_is_rewound(void **state)
 
 /* Its control file names the timeline of its last checkpoint. The primary outside has begun another
  * one since. */
-static void test_a_server_that_gets_no_wal_after_its_start_is_not_taken_for_diverged(void **state)
+TEST(test_a_server_that_gets_no_wal_after_its_start_is_not_taken_for_diverged)
 {
     const uint64_t leader = lab_standby_leader(lab);
     struct lab_pg *pg = &lab_node(lab, leader)->pg;
 
-    (void)state;
     lab->outside.pg.timeline = 2;
     lab->outside.pg.history |= 1U << 2;
     lab->outside.pg.lsn += 1000;
@@ -486,12 +463,11 @@ static void test_a_server_that_gets_no_wal_after_its_start_is_not_taken_for_dive
 }
 
 /* PostgreSQL compares only the numbers of timelines, and two sites may have the same. */
-static void test_a_server_that_is_not_consistent_yet_asks_whom_it_is_to_follow(void **state)
+TEST(test_a_server_that_is_not_consistent_yet_asks_whom_it_is_to_follow)
 {
     const uint64_t other = lab_standby_leader(lab) % 3 + 1;
     struct lab_pg *pg = &lab_node(lab, other)->pg;
 
-    (void)state;
     lab_power_off(lab, other);
     pg->needs_wal = pg->has_strayed = true;
     pg->clone_count = 0;
@@ -519,20 +495,18 @@ static struct lab_pg *start_a_replica_with_lost_wal(bool hides_end)
     return pg;
 }
 
-static void test_wal_that_is_not_replayed_yet_is_compared_too(void **state)
+TEST(test_wal_that_is_not_replayed_yet_is_compared_too)
 {
     const struct lab_pg *pg = start_a_replica_with_lost_wal(false);
 
-    (void)state;
     lab_run(lab, TTL_MS);
     assert_false(pg->has_strayed); /* It was rebuilt. */
 }
 
-static void test_a_replica_that_followed_before_it_knew_its_end_asks_again(void **state)
+TEST(test_a_replica_that_followed_before_it_knew_its_end_asks_again)
 {
     struct lab_pg *pg = start_a_replica_with_lost_wal(true);
 
-    (void)state;
     lab_run(lab, 8000);
     assert_true(pg->facts.conninfo_set);
     assert_int_equal(pg->facts.record.marker_epoch, 0); /* It is no candidate with the best WAL. */
@@ -543,12 +517,11 @@ static void test_a_replica_that_followed_before_it_knew_its_end_asks_again(void 
 }
 
 /* Both sites have written on a timeline of this number (seed 5073708). */
-static void test_a_replica_does_not_follow_a_namesake_before_it_knows_its_end(void **state)
+TEST_WITH(test_a_replica_does_not_follow_a_namesake_before_it_knows_its_end, begin_as_primary, NULL)
 {
     const uint64_t other = lab_primary(lab) % 3 + 1;
     struct lab_pg *pg = &lab_node(lab, other)->pg;
 
-    (void)state;
     pg->unreplayed_bytes = 100;
     pg->hides_end = pg->has_strayed = true;
     lab_power_off(lab, other);
@@ -565,11 +538,10 @@ static void test_a_replica_does_not_follow_a_namesake_before_it_knows_its_end(vo
 }
 
 /* The other site has gone back to a point in time. */
-static void test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere(void **state)
+TEST(test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere)
 {
     struct lab_pg *pg = &lab_node(lab, lab_standby_leader(lab))->pg;
 
-    (void)state;
     pg->gets_no_wal = pg->has_strayed = pg->facts.restores_wal = true;
     lab_run(lab, 15000);
     assert_int_equal(pg->rewind_count, 0);
@@ -579,12 +551,12 @@ static void test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere(v
 }
 
 /* Seed 7367101. */
-static void test_a_server_that_starts_slowly_does_not_follow_a_namesake_either(void **state)
+TEST_WITH(
+    test_a_server_that_starts_slowly_does_not_follow_a_namesake_either, begin_as_primary, NULL)
 {
     const uint64_t other = lab_primary(lab) % 3 + 1;
     struct lab_pg *pg = &lab_node(lab, other)->pg;
 
-    (void)state;
     pg->unreplayed_bytes = 100;
     pg->hides_end = pg->needs_wal = true;
     lab_power_off(lab, other);
@@ -607,11 +579,10 @@ static bool second_epoch_is_granted(const struct lab *any)
 }
 
 /* No grant tells the timeline of a primary that was lost before it served (seed 8530678). */
-static void test_nor_does_a_primary_that_never_served(void **state)
+TEST_WITH(test_nor_does_a_primary_that_never_served, begin_as_primary, NULL)
 {
     struct lab_pg *pg = &lab_node(lab, 2)->pg;
 
-    (void)state;
     lab_switchover(lab, 1, 1, 2, REQUEST_ID);
     lab_until(lab, second_epoch_is_granted, TTL_MS);
     for (uint32_t i = 0; i < 100 && pg->facts.record.marker_epoch != 2; i++) {
@@ -633,11 +604,10 @@ static void test_nor_does_a_primary_that_never_served(void **state)
 }
 
 /* The standby leader has last told of an older timeline, and has gone on since (seed 8757471). */
-static void test_nor_does_a_replica_on_a_later_timeline_than_its_leader(void **state)
+TEST_WITH(test_nor_does_a_replica_on_a_later_timeline_than_its_leader, begin_as_primary, NULL)
 {
     struct lab_pg *pg = &lab_node(lab, 3)->pg;
 
-    (void)state;
     lab_switchover(lab, 1, 1, 2, REQUEST_ID);
     lab_until(lab, second_epoch_is_granted, TTL_MS);
     lab_until(lab, lab_all_is_well, 5000);
@@ -657,13 +627,12 @@ static void test_nor_does_a_replica_on_a_later_timeline_than_its_leader(void **s
 
 /* The standby leader has not replayed up to the next timeline, so it cannot tell where that begins
  * (seed 8402766). */
-static void test_wal_that_the_standby_leader_cannot_compare_has_no_epoch(void **state)
+TEST(test_wal_that_the_standby_leader_cannot_compare_has_no_epoch)
 {
     const uint64_t leader = lab_standby_leader(lab);
     const uint64_t other = leader % 3 + 1;
     struct lab_pg *pg = &lab_node(lab, other)->pg;
 
-    (void)state;
     lab_power_off(lab, other);
     lab->outside.pg.timeline = 2;
     lab->outside.pg.history |= 1U << 2;
@@ -673,69 +642,4 @@ static void test_wal_that_the_standby_leader_cannot_compare_has_no_epoch(void **
     lab_run(lab, TTL_MS);
     assert_true(pg->facts.conninfo_set);
     assert_int_equal(pg->facts.record.marker_epoch, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_a_cluster_is_made_from_the_primary_outside, begin_as_standby),
-        cmocka_unit_test(test_a_site_that_is_lost_during_the_first_copy_is_no_reason_to_promote),
-        cmocka_unit_test(test_a_voter_that_lost_its_store_before_it_spoke_is_let_in),
-        cmocka_unit_test_setup(
-            test_nodes_without_data_follow_outside_again_when_the_section_is_back,
-            begin_as_standby),
-        cmocka_unit_test_setup(
-            test_a_standby_cluster_with_nothing_but_forks_gets_a_leader, begin_as_standby),
-        cmocka_unit_test_setup(test_its_leader_is_promoted_when_the_section_goes, begin_as_standby),
-        cmocka_unit_test_setup(test_a_replica_follows_only_with_a_known_end, begin_as_standby),
-        cmocka_unit_test_setup(
-            test_another_node_leads_soon_after_the_leader_is_lost, begin_as_standby),
-        cmocka_unit_test_setup(
-            test_it_is_promoted_while_its_leader_and_the_primary_outside_are_lost,
-            begin_as_standby),
-        cmocka_unit_test_setup(test_a_switchover_moves_the_standby_leader, begin_as_standby),
-        cmocka_unit_test_setup(
-            test_a_server_that_gets_no_wal_after_its_start_is_not_taken_for_diverged,
-            begin_as_standby),
-        cmocka_unit_test_setup(
-            test_a_server_that_is_not_consistent_yet_asks_whom_it_is_to_follow, begin_as_standby),
-        cmocka_unit_test_setup(
-            test_what_is_left_of_a_killed_standby_leader_is_ended, begin_as_standby),
-        cmocka_unit_test_setup(test_a_daemon_that_leaves_lets_another_node_lead, begin_as_standby),
-        cmocka_unit_test_setup(test_the_primary_stops_in_order_and_follows, begin_as_primary),
-        cmocka_unit_test_setup(
-            test_a_primary_that_dies_in_a_demotion_ends_it_itself, begin_as_primary),
-        cmocka_unit_test_setup(
-            test_so_does_one_that_is_back_before_the_next_grant, begin_as_primary),
-        cmocka_unit_test_setup(
-            test_the_successor_of_one_that_is_lost_knows_that_it_was_not_the_primary,
-            begin_as_primary),
-        cmocka_unit_test_setup(
-            test_a_replica_does_not_follow_a_namesake_before_it_knows_its_end, begin_as_primary),
-        cmocka_unit_test_setup(
-            test_the_primary_stays_while_the_other_site_does_not_answer, begin_as_primary),
-        cmocka_unit_test_setup(
-            test_a_leader_that_cannot_be_rewound_names_the_setting_that_helps, begin_as_primary),
-        cmocka_unit_test_setup(
-            test_what_the_primary_outside_does_not_have_is_rewound, begin_as_primary),
-        cmocka_unit_test_setup(test_wal_that_is_not_replayed_yet_is_compared_too, begin_as_standby),
-        cmocka_unit_test_setup(
-            test_a_replica_that_followed_before_it_knew_its_end_asks_again, begin_as_standby),
-        cmocka_unit_test_setup(
-            test_standbys_that_stream_from_outside_already_get_a_leader, begin_as_standby),
-        cmocka_unit_test(test_a_standby_leader_that_never_served_fences_nothing),
-        cmocka_unit_test_setup(
-            test_a_new_leader_forgets_why_it_could_not_follow_the_last_one, begin_as_standby),
-        cmocka_unit_test_setup(
-            test_a_leader_with_an_archive_is_rewound_if_that_goes_on_elsewhere, begin_as_standby),
-        cmocka_unit_test_setup(
-            test_a_server_that_starts_slowly_does_not_follow_a_namesake_either, begin_as_primary),
-        cmocka_unit_test_setup(test_nor_does_a_primary_that_never_served, begin_as_primary),
-        cmocka_unit_test_setup(
-            test_nor_does_a_replica_on_a_later_timeline_than_its_leader, begin_as_primary),
-        cmocka_unit_test_setup(
-            test_wal_that_the_standby_leader_cannot_compare_has_no_epoch, begin_as_standby),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

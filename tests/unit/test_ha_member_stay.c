@@ -49,17 +49,15 @@ static void assert_stays_because(const char *why)
     assert_non_null(strstr(lab_cluster(lab)->last.reason, why));
 }
 
-static void test_a_standby_takes_over_if_nothing_is_lost(void **state)
+TEST(test_a_standby_takes_over_if_nothing_is_lost)
 {
-    (void)state;
     start(false, START_MS);
     lab_postgres_dies(lab, PRIMARY);
     assert_int_not_equal(next_primary(), PRIMARY);
 }
 
-static void test_a_primary_with_a_slot_of_its_own_stays_after_every_crash(void **state)
+TEST(test_a_primary_with_a_slot_of_its_own_stays_after_every_crash)
 {
-    (void)state;
     start(false, START_MS);
     add_slot();
     for (int crash = 0; crash < 4; crash++) {
@@ -69,9 +67,8 @@ static void test_a_primary_with_a_slot_of_its_own_stays_after_every_crash(void *
     }
 }
 
-static void test_it_stays_if_no_standby_has_its_copy_of_a_slot(void **state)
+TEST(test_it_stays_if_no_standby_has_its_copy_of_a_slot)
 {
-    (void)state;
     start(false, START_MS);
     facts_of(2)->slots_unready = facts_of(3)->slots_unready = true;
     lab_run(lab, TTL_MS);
@@ -83,18 +80,16 @@ static void test_it_stays_if_no_standby_has_its_copy_of_a_slot(void **state)
     assert_int_equal(next_primary(), 3);
 }
 
-static void test_it_stays_if_wal_waits_for_the_archive(void **state)
+TEST(test_it_stays_if_wal_waits_for_the_archive)
 {
-    (void)state;
     start(false, START_MS);
     facts_of(PRIMARY)->wal_waits = true;
     lab_postgres_dies(lab, PRIMARY);
     assert_stays_because("it has WAL that is not archived yet");
 }
 
-static void test_only_the_setting_goes_before_primary_start_timeout(void **state)
+TEST(test_only_the_setting_goes_before_primary_start_timeout)
 {
-    (void)state;
     for (int keeps = 0; keeps <= 1; keeps++) {
         for (uint64_t start_ms = 0; start_ms <= START_MS; start_ms += START_MS) {
             start(keeps == 1, start_ms);
@@ -106,9 +101,8 @@ static void test_only_the_setting_goes_before_primary_start_timeout(void **state
     }
 }
 
-static void test_a_stop_by_hand_moves_nothing_however_often_it_comes(void **state)
+TEST(test_a_stop_by_hand_moves_nothing_however_often_it_comes)
 {
-    (void)state;
     start(false, START_MS);
     for (int stop = 0; stop < 6; stop++) {
         if (stop % 3 == 0) {
@@ -125,9 +119,8 @@ static void test_a_stop_by_hand_moves_nothing_however_often_it_comes(void **stat
 }
 
 /* The server that pg_ctl starts may have the data directory first. */
-static void test_a_start_that_fails_after_a_stop_by_hand_moves_nothing(void **state)
+TEST(test_a_start_that_fails_after_a_stop_by_hand_moves_nothing)
 {
-    (void)state;
     start(false, START_MS);
     lab_node(lab, PRIMARY)->pg.start_deaths = 1;
     lab_postgres_dies(lab, PRIMARY);
@@ -136,9 +129,8 @@ static void test_a_start_that_fails_after_a_stop_by_hand_moves_nothing(void **st
     assert_int_equal(lab_count(lab, COMMAND_REVOKE), 2);
 }
 
-static void test_a_primary_that_cannot_serve_or_start_does_not_stay(void **state)
+TEST(test_a_primary_that_cannot_serve_or_start_does_not_stay)
 {
-    (void)state;
     start(true, START_MS);
     add_slot();
     facts_of(PRIMARY)->unfit = PG_UNFIT_SILENT;
@@ -155,9 +147,8 @@ static void test_a_primary_that_cannot_serve_or_start_does_not_stay(void **state
     assert_int_not_equal(lab_primary(lab), PRIMARY);
 }
 
-static void test_a_switchover_moves_a_primary_that_would_stay(void **state)
+TEST(test_a_switchover_moves_a_primary_that_would_stay)
 {
-    (void)state;
     start(true, START_MS);
     add_slot();
     lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
@@ -171,9 +162,8 @@ static bool is_revoked(const struct lab *any)
 }
 
 /* It has no more WAL than the others, and otherwise they would go first. */
-static void test_after_a_revocation_it_goes_first_for_its_slot(void **state)
+TEST(test_after_a_revocation_it_goes_first_for_its_slot)
 {
-    (void)state;
     for (int has_slot = 0; has_slot <= 1; has_slot++) {
         start(false, START_MS);
         if (has_slot == 1) {
@@ -186,22 +176,4 @@ static void test_after_a_revocation_it_goes_first_for_its_slot(void **state)
         lab_node(lab, PRIMARY)->cut = false;
         assert_int_equal(next_primary() == PRIMARY, has_slot);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_standby_takes_over_if_nothing_is_lost),
-        cmocka_unit_test(test_a_primary_with_a_slot_of_its_own_stays_after_every_crash),
-        cmocka_unit_test(test_it_stays_if_no_standby_has_its_copy_of_a_slot),
-        cmocka_unit_test(test_it_stays_if_wal_waits_for_the_archive),
-        cmocka_unit_test(test_only_the_setting_goes_before_primary_start_timeout),
-        cmocka_unit_test(test_a_stop_by_hand_moves_nothing_however_often_it_comes),
-        cmocka_unit_test(test_a_start_that_fails_after_a_stop_by_hand_moves_nothing),
-        cmocka_unit_test(test_a_primary_that_cannot_serve_or_start_does_not_stay),
-        cmocka_unit_test(test_a_switchover_moves_a_primary_that_would_stay),
-        cmocka_unit_test(test_after_a_revocation_it_goes_first_for_its_slot),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

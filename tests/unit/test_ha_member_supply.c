@@ -68,11 +68,10 @@ static void expect_wait(const struct lab_node *node, const char *why)
     assert_non_null(strstr(node->ha->why_failed, why));
 }
 
-static void test_without_room_a_replica_waits_for_two_other_copies(void **state)
+TEST(test_without_room_a_replica_waits_for_two_other_copies)
 {
     struct lab_node *node = begin(3);
 
-    (void)state;
     lab_node(lab, 2)->pg.gets_no_wal = true;
     lab_power_off(lab, 2);
     lab_power_on(lab, 2);
@@ -84,11 +83,10 @@ static void test_without_room_a_replica_waits_for_two_other_copies(void **state)
     expect_clone(node, true, false);
 }
 
-static void test_without_room_the_second_of_two_waits_for_an_operator(void **state)
+TEST(test_without_room_the_second_of_two_waits_for_an_operator)
 {
     struct lab_node *node = begin(2);
 
-    (void)state;
     lose_wal(node);
     text_copy_cut(node->pg.facts.why_not_kept, PG_TEXT_SIZE, NO_ROOM);
     expect_wait(node, NO_ROOM);
@@ -96,11 +94,10 @@ static void test_without_room_the_second_of_two_waits_for_an_operator(void **sta
     expect_clone(node, false, true);
 }
 
-static void test_a_replica_that_an_operator_restarts_in_a_pause_is_not_cloned(void **state)
+TEST(test_a_replica_that_an_operator_restarts_in_a_pause_is_not_cloned)
 {
     struct lab_node *node = begin(3);
 
-    (void)state;
     set_pause(true);
     node->pg.is_damaged = true;
     lab_local(lab, node->id, HA_LOCAL_RESTART, 5);
@@ -110,11 +107,10 @@ static void test_a_replica_that_an_operator_restarts_in_a_pause_is_not_cloned(vo
     expect_clone(node, true, false);
 }
 
-static void test_a_replica_that_turns_out_to_be_forked_in_a_pause_keeps_its_files(void **state)
+TEST(test_a_replica_that_turns_out_to_be_forked_in_a_pause_keeps_its_files)
 {
     struct lab_node *node = begin(3);
 
-    (void)state;
     lab->dynamic.clone_diverged = true;
     set_pause(true);
     lab_daemon_dies(lab, node->id);
@@ -127,12 +123,11 @@ static void test_a_replica_that_turns_out_to_be_forked_in_a_pause_keeps_its_file
     assert_int_equal(node->pg.clone_count, 1);
 }
 
-static void test_a_receiver_that_is_about_to_be_refused_brings_no_reads(void **state)
+TEST(test_a_receiver_that_is_about_to_be_refused_brings_no_reads)
 {
     struct lab_node *node = begin(3);
     struct ha_health health;
 
-    (void)state;
     node->pg.gets_no_wal = true;
     lab_power_off(lab, node->id);
     lab_power_on(lab, node->id);
@@ -156,12 +151,11 @@ static void test_a_receiver_that_is_about_to_be_refused_brings_no_reads(void **s
     assert_false(health.cut_off);
 }
 
-static void test_a_replica_takes_no_reads_before_it_can_have_heard_the_primary(void **state)
+TEST(test_a_replica_takes_no_reads_before_it_can_have_heard_the_primary)
 {
     struct lab_node *node = begin(3);
     struct ha_health health;
 
-    (void)state;
     node->pg.gets_no_wal = true;
     lab_power_off(lab, node->id);
     lab_power_on(lab, node->id);
@@ -175,30 +169,14 @@ static void test_a_replica_takes_no_reads_before_it_can_have_heard_the_primary(v
     assert_false(health.cut_off);
 }
 
-static void test_reinit_ends_if_the_primary_has_a_damaged_page(void **state)
+TEST(test_reinit_ends_if_the_primary_has_a_damaged_page)
 {
     const struct lab_node *node = begin(3);
 
-    (void)state;
     lab_node(lab, lab_primary(lab))->pg.has_damaged_page = true;
     lab_local(lab, node->id, HA_LOCAL_REINIT, 1);
     lab_run(lab, 5000);
     assert_int_equal(node->ha->reinit.damaged_node, lab_primary(lab));
     assert_int_equal(node->pg.clone_count, 0);
     assert_true(lab_all_is_well(lab));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_reinit_ends_if_the_primary_has_a_damaged_page),
-        cmocka_unit_test(test_without_room_a_replica_waits_for_two_other_copies),
-        cmocka_unit_test(test_without_room_the_second_of_two_waits_for_an_operator),
-        cmocka_unit_test(test_a_replica_that_an_operator_restarts_in_a_pause_is_not_cloned),
-        cmocka_unit_test(test_a_replica_that_turns_out_to_be_forked_in_a_pause_keeps_its_files),
-        cmocka_unit_test(test_a_receiver_that_is_about_to_be_refused_brings_no_reads),
-        cmocka_unit_test(test_a_replica_takes_no_reads_before_it_can_have_heard_the_primary),
-    };
-
-    return cmocka_run_group_tests_name("ha/supply", tests, NULL, NULL);
 }

@@ -32,11 +32,10 @@ static struct lab_node *start_frozen(void)
 }
 
 /* Rule 37. */
-static void test_only_a_round_from_after_the_freeze_thaws(void **state)
+TEST(test_only_a_round_from_after_the_freeze_thaws)
 {
     struct lab_node *node = start_frozen();
 
-    (void)state;
     lab_run(lab, TTL_MS / 10);
     assert_true(lease_holder_runs(&node->ha->holder, lab->now_ms + TTL_MS / 2));
     assert_true(node->pg.facts.freeze.is_frozen);
@@ -46,9 +45,8 @@ static void test_only_a_round_from_after_the_freeze_thaws(void **state)
 }
 
 /* Rule 39. A grantee may have written even if the log does not say that it has served. */
-static void test_a_frozen_server_is_not_held_after_another_node_was_granted(void **state)
+TEST(test_a_frozen_server_is_not_held_after_another_node_was_granted)
 {
-    (void)state;
     for (int serves = 0; serves <= 1; serves++) {
         struct lab_node *node = start_frozen();
 
@@ -70,7 +68,7 @@ static bool is_revoked(const struct lab *which)
 }
 
 /* Rule 45. A new daemon that cannot log in reports the last checkpoint, which proves nothing. */
-static void test_a_frozen_server_with_less_wal_than_before_is_replaced(void **state)
+TEST(test_a_frozen_server_with_less_wal_than_before_is_replaced)
 {
     enum {
         UNCHANGED,
@@ -78,7 +76,6 @@ static void test_a_frozen_server_with_less_wal_than_before_is_replaced(void **st
         NEW_DAEMON
     };
 
-    (void)state;
     for (int how = UNCHANGED; how <= NEW_DAEMON; how++) {
         struct lab_node *node = start_frozen();
         struct pg_freeze freeze = node->pg.facts.freeze;
@@ -103,15 +100,4 @@ static void test_a_frozen_server_with_less_wal_than_before_is_replaced(void **st
         lab_until(lab, lab_somebody_serves, 30 * TTL_MS);
         assert_int_equal(lab_cluster(lab)->last.node == PRIMARY, how != SNAPSHOT);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_a_round_from_after_the_freeze_thaws),
-        cmocka_unit_test(test_a_frozen_server_is_not_held_after_another_node_was_granted),
-        cmocka_unit_test(test_a_frozen_server_with_less_wal_than_before_is_replaced),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

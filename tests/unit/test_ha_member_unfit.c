@@ -73,7 +73,7 @@ static const char *reason(void)
     return lab_cluster(lab)->last.reason;
 }
 
-static void test_a_primary_that_cannot_serve_gives_way_in_time(void **state)
+TEST(test_a_primary_that_cannot_serve_gives_way_in_time)
 {
     static const struct {
         enum pg_unfit unfit;
@@ -85,7 +85,6 @@ static void test_a_primary_that_cannot_serve_gives_way_in_time(void **state)
         {PG_UNFIT_BROKEN, PG_LOST_FILES,   0         }, /* Nothing is to be waited for. */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         running(3);
         set_fitness(PRIMARY, cases[i].unfit);
@@ -106,9 +105,8 @@ static void test_a_primary_that_cannot_serve_gives_way_in_time(void **state)
     }
 }
 
-static void test_wal_that_stands_still_is_borne_for_the_whole_time(void **state)
+TEST(test_wal_that_stands_still_is_borne_for_the_whole_time)
 {
-    (void)state;
     running(3);
     set_fitness(PRIMARY, PG_UNFIT_SILENT);
     lab_node(lab, PRIMARY)->pg.facts.wal_stood_ms = TIMEOUT_MS;
@@ -117,11 +115,10 @@ static void test_wal_that_stands_still_is_borne_for_the_whole_time(void **state)
     lab_until(lab, another_serves, 1000);
 }
 
-static void test_no_start_timeout_is_a_shortcut_for_a_silent_primary(void **state)
+TEST(test_no_start_timeout_is_a_shortcut_for_a_silent_primary)
 {
     static const uint64_t timeouts_ms[] = {TIMEOUT_MS, 0};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(timeouts_ms); i++) {
         lab = lab_new(1);
         lab->dynamic.primary_probe_timeout_ms = timeouts_ms[i];
@@ -142,9 +139,8 @@ static void freeze_volume(bool is_frozen)
     lab_node(lab, PRIMARY)->pg.facts.waits_for_disk = is_frozen;
 }
 
-static void test_a_disk_that_comes_back_while_the_lease_runs_costs_nothing(void **state)
+TEST(test_a_disk_that_comes_back_while_the_lease_runs_costs_nothing)
 {
-    (void)state;
     running(3);
     freeze_volume(true);
     lab_run(lab, TIMEOUT_MS + TTL_MS / 4);
@@ -156,9 +152,8 @@ static void test_a_disk_that_comes_back_while_the_lease_runs_costs_nothing(void 
     assert_int_equal(epoch(), 1);
 }
 
-static void test_the_only_server_is_not_killed_while_it_waits_for_its_disk(void **state)
+TEST(test_the_only_server_is_not_killed_while_it_waits_for_its_disk)
 {
-    (void)state;
     running(1);
     freeze_volume(true);
     lab_run(lab, 2 * START_MS);
@@ -168,9 +163,8 @@ static void test_the_only_server_is_not_killed_while_it_waits_for_its_disk(void 
     assert_int_equal(epoch(), 1);
 }
 
-static void test_a_disk_that_does_not_come_back_costs_the_lease(void **state)
+TEST(test_a_disk_that_does_not_come_back_costs_the_lease)
 {
-    (void)state;
     running(3);
     lab_node(lab, PRIMARY)->pg.hangs = true;
     freeze_volume(true);
@@ -190,9 +184,8 @@ static bool nobody_is_writable(const struct lab *any)
 }
 
 /* Its guard ended it, because the other nodes were away. */
-static void test_a_primary_that_lost_its_majority_again_and_again_is_as_good_as_before(void **state)
+TEST(test_a_primary_that_lost_its_majority_again_and_again_is_as_good_as_before)
 {
-    (void)state;
     running(3);
     lab->write_bytes = 100;
     for (int i = 0; i < 4; i++) {
@@ -206,9 +199,8 @@ static void test_a_primary_that_lost_its_majority_again_and_again_is_as_good_as_
     }
 }
 
-static void test_a_primary_that_serves_again_in_time_stays(void **state)
+TEST(test_a_primary_that_serves_again_in_time_stays)
 {
-    (void)state;
     running(3);
     for (int i = 0; i < 3; i++) {
         set_fitness(PRIMARY, i == 1 ? PG_UNFIT_BROKEN : PG_UNFIT_SILENT);
@@ -219,11 +211,10 @@ static void test_a_primary_that_serves_again_in_time_stays(void **state)
     assert_int_equal(epoch(), 1);
 }
 
-static void test_it_stays_and_says_why_if_nobody_can_take_over(void **state)
+TEST(test_it_stays_and_says_why_if_nobody_can_take_over)
 {
     static const enum pg_unfit unfits[] = {PG_UNFIT_SILENT, PG_UNFIT_BROKEN};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(unfits); i++) {
         running(3);
         standbys_are(true, false);
@@ -244,9 +235,8 @@ static void test_it_stays_and_says_why_if_nobody_can_take_over(void **state)
     }
 }
 
-static void test_a_primary_that_sends_nothing_any_more_is_replaced_all_the_same(void **state)
+TEST(test_a_primary_that_sends_nothing_any_more_is_replaced_all_the_same)
 {
-    (void)state;
     running(3);
     standbys_are(true, true);
     set_fitness(PRIMARY, PG_UNFIT_SILENT);
@@ -256,9 +246,8 @@ static void test_a_primary_that_sends_nothing_any_more_is_replaced_all_the_same(
     lab_until(lab, another_serves, 3 * TTL_MS);
 }
 
-static void test_a_server_that_cannot_be_killed_does_not_keep_the_lease(void **state)
+TEST(test_a_server_that_cannot_be_killed_does_not_keep_the_lease)
 {
-    (void)state;
     running(3);
     lab_node(lab, PRIMARY)->pg.hangs = true;
     set_fitness(PRIMARY, PG_UNFIT_SILENT);
@@ -266,11 +255,10 @@ static void test_a_server_that_cannot_be_killed_does_not_keep_the_lease(void **s
     lab_until(lab, another_serves, 3000 + 4 * TTL_MS);
 }
 
-static void test_nobody_waits_for_a_primary_whose_stop_never_ends(void **state)
+TEST(test_nobody_waits_for_a_primary_whose_stop_never_ends)
 {
     static const enum pg_run runs[] = {PG_RUN_STOPPING, PG_RUN_DYING};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(runs); i++) {
         struct lab_pg *pg;
 
@@ -291,9 +279,8 @@ static bool second_is_promoted(const struct lab *any)
     return any->nodes[1].pg.action.kind == PG_ACTION_PROMOTE;
 }
 
-static void test_a_grantee_that_never_learns_that_it_serves_is_replaced_if_possible(void **state)
+TEST(test_a_grantee_that_never_learns_that_it_serves_is_replaced_if_possible)
 {
-    (void)state;
     for (int is_possible = 0; is_possible <= 1; is_possible++) {
         running(3);
         lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
@@ -310,9 +297,8 @@ static void test_a_grantee_that_never_learns_that_it_serves_is_replaced_if_possi
     }
 }
 
-static void test_a_new_primary_that_hangs_before_a_standby_streams_is_ended_in_time(void **state)
+TEST(test_a_new_primary_that_hangs_before_a_standby_streams_is_ended_in_time)
 {
-    (void)state;
     for (int wrote_much = 0; wrote_much <= 1; wrote_much++) {
         running(3);
         lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
@@ -327,9 +313,8 @@ static void test_a_new_primary_that_hangs_before_a_standby_streams_is_ended_in_t
     }
 }
 
-static void test_without_a_timeout_only_a_smart_shutdown_ends_it(void **state)
+TEST(test_without_a_timeout_only_a_smart_shutdown_ends_it)
 {
-    (void)state;
     running_with(3, 0);
     set_fitness(PRIMARY, PG_UNFIT_BROKEN);
     lab_run(lab, 10 * TIMEOUT_MS);
@@ -339,9 +324,8 @@ static void test_without_a_timeout_only_a_smart_shutdown_ends_it(void **state)
     assert_int_equal(lab_primary(lab), PRIMARY);
 }
 
-static void test_a_smart_shutdown_of_the_only_server_is_a_restart(void **state)
+TEST(test_a_smart_shutdown_of_the_only_server_is_a_restart)
 {
-    (void)state;
     running(1);
     set_fitness(PRIMARY, PG_UNFIT_SHUTTING);
     lab_until(lab, next_epoch_serves, 10000);
@@ -349,11 +333,10 @@ static void test_a_smart_shutdown_of_the_only_server_is_a_restart(void **state)
     assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 1);
 }
 
-static void test_a_smart_shutdown_of_a_standby_is_a_restart(void **state)
+TEST(test_a_smart_shutdown_of_a_standby_is_a_restart)
 {
     uint64_t old_start;
 
-    (void)state;
     running(3);
     old_start = lab_node(lab, 2)->pg.facts.start_id;
     set_fitness(2, PG_UNFIT_SHUTTING);
@@ -363,9 +346,8 @@ static void test_a_smart_shutdown_of_a_standby_is_a_restart(void **state)
     assert_int_equal(epoch(), 1);
 }
 
-static void test_a_standby_that_cannot_serve_does_not_take_over(void **state)
+TEST(test_a_standby_that_cannot_serve_does_not_take_over)
 {
-    (void)state;
     running(3);
     set_fitness(2, PG_UNFIT_SILENT); /* One without its files would be stopped. */
     lab_run(lab, TIMEOUT_MS + 1000);
@@ -379,9 +361,8 @@ static bool is_revoked(const struct lab *any)
     return lab_cluster(any)->phase == CLUSTER_REVOKED;
 }
 
-static void test_a_standby_that_has_just_lost_files_does_not_take_over(void **state)
+TEST(test_a_standby_that_has_just_lost_files_does_not_take_over)
 {
-    (void)state;
     running(3);
     lab_power_off(lab, PRIMARY);
     lab_until(lab, is_revoked, 2 * TTL_MS);
@@ -390,9 +371,8 @@ static void test_a_standby_that_has_just_lost_files_does_not_take_over(void **st
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_a_standby_whose_volume_is_gone_replays_nothing_more(void **state)
+TEST(test_a_standby_whose_volume_is_gone_replays_nothing_more)
 {
-    (void)state;
     for (int is_back = 0; is_back <= 1; is_back++) {
         struct lab_pg *pg;
 
@@ -427,9 +407,8 @@ static void running_with_lacks(uint64_t first, uint64_t second, uint64_t third)
 }
 
 /* An upgrade may be the first to notice it, and stops nothing. */
-static void test_a_standby_that_lacks_a_tablespace_runs_on_and_is_not_chosen(void **state)
+TEST(test_a_standby_that_lacks_a_tablespace_runs_on_and_is_not_chosen)
 {
-    (void)state;
     for (uint64_t lacking = 2; lacking <= 3; lacking++) {
         struct ha_health health;
 
@@ -452,11 +431,10 @@ static struct ha_health health_of(uint64_t id)
     return health;
 }
 
-static void test_a_refusal_that_follows_the_clients_moves_the_primary_once(void **state)
+TEST(test_a_refusal_that_follows_the_clients_moves_the_primary_once)
 {
     uint64_t next;
 
-    (void)state;
     running(3);
     set_fitness(PRIMARY, PG_UNFIT_REFUSING);
     lab_run(lab, TIMEOUT_MS - 100);
@@ -476,11 +454,10 @@ static void test_a_refusal_that_follows_the_clients_moves_the_primary_once(void 
     assert_true(unfit_is_known(lab_node(lab, next)->ha, lab->now_ms + 3600001 + TIMEOUT_MS));
 }
 
-static void test_a_standby_that_lacks_no_more_than_the_primary_takes_over(void **state)
+TEST(test_a_standby_that_lacks_no_more_than_the_primary_takes_over)
 {
     static const uint64_t primaries[] = {NO_SCRATCH, NO_SCRATCH | NO_ORDERS, 0 /* An older one. */};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(primaries); i++) {
         running_with_lacks(primaries[i], NO_SCRATCH, NO_SCRATCH);
         assert_true(health_of(2).replica && health_of(3).replica);
@@ -489,10 +466,8 @@ static void test_a_standby_that_lacks_no_more_than_the_primary_takes_over(void *
     }
 }
 
-static void test_a_primary_without_its_temporary_tablespace_gives_way_to_a_whole_standby(
-    void **state)
+TEST(test_a_primary_without_its_temporary_tablespace_gives_way_to_a_whole_standby)
 {
-    (void)state;
     running_with_lacks(NO_SCRATCH, NO_SCRATCH, NO_SCRATCH);
     set_fitness(PRIMARY, PG_UNFIT_LACKING);
     lab_run(lab, 2 * TIMEOUT_MS);
@@ -508,14 +483,13 @@ static void test_a_primary_without_its_temporary_tablespace_gives_way_to_a_whole
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_only_an_operator_gives_up_a_tablespace_of_the_lost_primary(void **state)
+TEST(test_only_an_operator_gives_up_a_tablespace_of_the_lost_primary)
 {
     const struct command failover = {
         .kind = COMMAND_REQUEST_SET,
         .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 3},
     };
 
-    (void)state;
     running_with_lacks(NO_SCRATCH, NO_ORDERS, NO_ORDERS);
     assert_false(health_of(2).replica);
     lab_power_off(lab, PRIMARY);
@@ -526,9 +500,8 @@ static void test_only_an_operator_gives_up_a_tablespace_of_the_lost_primary(void
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_a_refusing_primary_keeps_its_sessions_if_no_node_is_better(void **state)
+TEST(test_a_refusing_primary_keeps_its_sessions_if_no_node_is_better)
 {
-    (void)state;
     for (uint32_t nodes = 1; nodes <= 3; nodes += 2) {
         running(nodes);
         for (uint64_t id = 1; id <= nodes; id++) {
@@ -540,11 +513,10 @@ static void test_a_refusing_primary_keeps_its_sessions_if_no_node_is_better(void
     }
 }
 
-static void test_refusing_standbys_take_no_reads_and_stay_candidates(void **state)
+TEST(test_refusing_standbys_take_no_reads_and_stay_candidates)
 {
     uint64_t start_id;
 
-    (void)state;
     running(3);
     start_id = lab_node(lab, 2)->pg.facts.start_id;
     set_fitness(2, PG_UNFIT_REFUSING);
@@ -558,11 +530,10 @@ static void test_refusing_standbys_take_no_reads_and_stay_candidates(void **stat
     lab_until(lab, another_serves, 3 * TTL_MS);
 }
 
-static void test_standbys_without_shared_memory_restart_one_after_the_other(void **state)
+TEST(test_standbys_without_shared_memory_restart_one_after_the_other)
 {
     uint64_t start_ids[4];
 
-    (void)state;
     running(3);
     for (uint64_t id = 2; id <= 3; id++) {
         set_fitness(id, PG_UNFIT_REFUSING);
@@ -581,7 +552,7 @@ static void test_standbys_without_shared_memory_restart_one_after_the_other(void
 }
 
 /* Two deaths are mended in place where a standby lacks something, the third is not. */
-static void test_after_the_third_death_another_node_goes_first(void **state)
+TEST(test_after_the_third_death_another_node_goes_first)
 {
     static const struct {
         uint64_t between_ms;
@@ -591,7 +562,6 @@ static void test_after_the_third_death_another_node_goes_first(void **state)
         {200000, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         running(3);
         for (int death = 1; death <= 3; death++) {
@@ -609,9 +579,8 @@ static void test_after_the_third_death_another_node_goes_first(void **state)
     }
 }
 
-static void test_what_holds_up_a_switchover_keeps_no_unfit_primary_in_its_place(void **state)
+TEST(test_what_holds_up_a_switchover_keeps_no_unfit_primary_in_its_place)
 {
-    (void)state;
     for (int refused = 0; refused <= 1; refused++) {
         running(3);
         for (uint64_t id = 2; id <= 3; id++) {
@@ -624,55 +593,13 @@ static void test_what_holds_up_a_switchover_keeps_no_unfit_primary_in_its_place(
 }
 
 /* Somebody ran the new files by hand, and they are stopped again (seed 3921274). */
-static void test_a_server_that_was_unfit_before_the_first_grant_gets_it(void **state)
+TEST(test_a_server_that_was_unfit_before_the_first_grant_gets_it)
 {
     struct ha *ha;
 
-    (void)state;
     lab = lab_new(3);
     lab_step(lab);
     ha = lab_node(lab, PRIMARY)->ha;
     text_copy_cut(ha->unfit.why, sizeof ha->unfit.why, WHY);
     lab_until(lab, lab_all_is_well, 10000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_primary_that_cannot_serve_gives_way_in_time),
-        cmocka_unit_test(test_what_holds_up_a_switchover_keeps_no_unfit_primary_in_its_place),
-        cmocka_unit_test(
-            test_a_primary_that_lost_its_majority_again_and_again_is_as_good_as_before),
-        cmocka_unit_test(test_wal_that_stands_still_is_borne_for_the_whole_time),
-        cmocka_unit_test(test_no_start_timeout_is_a_shortcut_for_a_silent_primary),
-        cmocka_unit_test(test_a_disk_that_comes_back_while_the_lease_runs_costs_nothing),
-        cmocka_unit_test(test_a_disk_that_does_not_come_back_costs_the_lease),
-        cmocka_unit_test(test_the_only_server_is_not_killed_while_it_waits_for_its_disk),
-        cmocka_unit_test(test_a_primary_that_serves_again_in_time_stays),
-        cmocka_unit_test(test_it_stays_and_says_why_if_nobody_can_take_over),
-        cmocka_unit_test(test_a_primary_that_sends_nothing_any_more_is_replaced_all_the_same),
-        cmocka_unit_test(test_a_server_that_cannot_be_killed_does_not_keep_the_lease),
-        cmocka_unit_test(test_nobody_waits_for_a_primary_whose_stop_never_ends),
-        cmocka_unit_test(test_a_grantee_that_never_learns_that_it_serves_is_replaced_if_possible),
-        cmocka_unit_test(test_a_new_primary_that_hangs_before_a_standby_streams_is_ended_in_time),
-        cmocka_unit_test(test_without_a_timeout_only_a_smart_shutdown_ends_it),
-        cmocka_unit_test(test_a_smart_shutdown_of_the_only_server_is_a_restart),
-        cmocka_unit_test(test_a_smart_shutdown_of_a_standby_is_a_restart),
-        cmocka_unit_test(test_a_standby_that_cannot_serve_does_not_take_over),
-        cmocka_unit_test(test_a_standby_that_has_just_lost_files_does_not_take_over),
-        cmocka_unit_test(test_a_standby_whose_volume_is_gone_replays_nothing_more),
-        cmocka_unit_test(test_a_standby_that_lacks_a_tablespace_runs_on_and_is_not_chosen),
-        cmocka_unit_test(test_after_the_third_death_another_node_goes_first),
-        cmocka_unit_test(test_a_server_that_was_unfit_before_the_first_grant_gets_it),
-        cmocka_unit_test(test_a_refusal_that_follows_the_clients_moves_the_primary_once),
-        cmocka_unit_test(test_a_standby_that_lacks_no_more_than_the_primary_takes_over),
-        cmocka_unit_test(
-            test_a_primary_without_its_temporary_tablespace_gives_way_to_a_whole_standby),
-        cmocka_unit_test(test_only_an_operator_gives_up_a_tablespace_of_the_lost_primary),
-        cmocka_unit_test(test_a_refusing_primary_keeps_its_sessions_if_no_node_is_better),
-        cmocka_unit_test(test_refusing_standbys_take_no_reads_and_stay_candidates),
-        cmocka_unit_test(test_standbys_without_shared_memory_restart_one_after_the_other),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,17 +5,17 @@
 static struct lab *lab;
 static uint64_t starts_before[4];
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 5000);
     for (uint64_t id = 1; id <= 3; id++) {
         starts_before[id] = lab_node(lab, id)->pg.start_count;
     }
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static uint64_t restarts(uint64_t id)
 {
@@ -38,9 +38,8 @@ static void run_without_receivers(uint64_t seconds)
     }
 }
 
-static void test_replicas_restart_one_at_a_time_and_only_once(void **state)
+TEST(test_replicas_restart_one_at_a_time_and_only_once)
 {
-    (void)state;
     run_without_receivers(30);
     assert_int_equal(restarts(2), 1);
     assert_int_equal(restarts(3), 0);
@@ -50,9 +49,8 @@ static void test_replicas_restart_one_at_a_time_and_only_once(void **state)
     assert_int_equal(restarts(3), 1);
 }
 
-static void test_no_replica_restarts_without_a_primary(void **state)
+TEST(test_no_replica_restarts_without_a_primary)
 {
-    (void)state;
     lab_power_off(lab, 1);
     lab_daemon_dies(lab, 3);
     lab_run(lab, 5000);
@@ -60,9 +58,8 @@ static void test_no_replica_restarts_without_a_primary(void **state)
     assert_int_equal(restarts(2), 0);
 }
 
-static void test_a_replica_that_takes_over_ends_its_turn(void **state)
+TEST(test_a_replica_that_takes_over_ends_its_turn)
 {
-    (void)state;
     lab->write_bytes = 0;
     lab_run(lab, 2000);
     run_without_receivers(5);
@@ -73,11 +70,10 @@ static void test_a_replica_that_takes_over_ends_its_turn(void **state)
     assert_int_equal(restarts(3), 1);
 }
 
-static void test_no_replica_restarts_in_a_pause(void **state)
+TEST(test_no_replica_restarts_in_a_pause)
 {
     static const char pause[] = "{\"pause\":true}";
 
-    (void)state;
     lab->dynamic.pause = true;
     lab_ask(
         lab, lab->leader,
@@ -91,16 +87,4 @@ static void test_no_replica_restarts_in_a_pause(void **state)
     lab_run(lab, 2000);
     run_without_receivers(30);
     assert_int_equal(restarts(2) + restarts(3), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_replicas_restart_one_at_a_time_and_only_once, set_up),
-        cmocka_unit_test_setup(test_no_replica_restarts_without_a_primary, set_up),
-        cmocka_unit_test_setup(test_a_replica_that_takes_over_ends_its_turn, set_up),
-        cmocka_unit_test_setup(test_no_replica_restarts_in_a_pause, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,11 +11,10 @@
 #define SOURCE   2
 #define NEWCOMER 3
 
-static void test_a_node_without_its_required_watchdog_runs_no_initdb(void **state)
+TEST(test_a_node_without_its_required_watchdog_runs_no_initdb)
 {
     struct lab *lab = lab_new(3);
 
-    (void)state;
     lab_node(lab, 1)->pg.facts.watchdog_failed = true;
     lab_until(lab, lab_somebody_serves, 10000);
     assert_int_equal(lab_newest(lab, COMMAND_INIT)->command.node, 2);
@@ -26,11 +25,10 @@ static bool has_data(const struct lab *lab)
     return lab->nodes[0].pg.facts.data == PG_DATA_VALID;
 }
 
-static void test_a_majority_begins_a_cluster_from_a_backup(void **state)
+TEST(test_a_majority_begins_a_cluster_from_a_backup)
 {
     struct lab *lab = lab_new(3);
 
-    (void)state;
     lab_power_off(lab, 3);
     lab_until(lab, has_data, 10000);
     /* Unlike what initdb leaves, a backup is not the directory of a primary that was stopped. */
@@ -45,7 +43,7 @@ static bool newcomer_clones(const struct lab *lab)
     return lab->nodes[NEWCOMER - 1].pg.action.kind == PG_ACTION_CLONE;
 }
 
-static void test_a_new_node_waits_a_moment_for_a_replica_with_clonefrom(void **state)
+TEST(test_a_new_node_waits_a_moment_for_a_replica_with_clonefrom)
 {
     static const struct {
         uint64_t unheard_ms;
@@ -55,7 +53,6 @@ static void test_a_new_node_waits_a_moment_for_a_replica_with_clonefrom(void **s
         {60000, PRIMARY},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct lab *lab = lab_new(3);
         struct lab_node *newcomer = lab_node(lab, NEWCOMER);
@@ -86,12 +83,10 @@ static bool primary_has_left(const struct lab *lab)
     return lab->nodes[PRIMARY - 1].left;
 }
 
-static void test_without_a_primary_a_node_joins_at_once_if_the_last_one_has_said_goodbye(
-    void **state)
+TEST(test_without_a_primary_a_node_joins_at_once_if_the_last_one_has_said_goodbye)
 {
     struct lab *lab = lab_new(3);
 
-    (void)state;
     lab->dynamic.ttl_ms = 30000;
     lab->dynamic.failsafe_mode = true;
     lab_until(lab, lab_all_is_well, 60000);
@@ -103,17 +98,4 @@ static void test_without_a_primary_a_node_joins_at_once_if_the_last_one_has_said
     lab_daemon_dies(lab, PRIMARY);
     lab->visitor = (struct ha_stranger){.id = 9, .empty = true};
     lab_until(lab, visitor_has_joined, 5000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_node_without_its_required_watchdog_runs_no_initdb),
-        cmocka_unit_test(test_a_majority_begins_a_cluster_from_a_backup),
-        cmocka_unit_test(test_a_new_node_waits_a_moment_for_a_replica_with_clonefrom),
-        cmocka_unit_test(
-            test_without_a_primary_a_node_joins_at_once_if_the_last_one_has_said_goodbye),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

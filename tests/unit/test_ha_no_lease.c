@@ -21,11 +21,10 @@ static void start(uint32_t count, enum ha_sync_mode mode, uint64_t ttl_ms)
     assert_int_equal(lab_primary(lab), 1);
 }
 
-static void test_a_new_daemon_repeats_a_first_round_that_was_lost(void **state)
+TEST(test_a_new_daemon_repeats_a_first_round_that_was_lost)
 {
     struct lab_node *node;
 
-    (void)state;
     start(3, HA_SYNC_OFF, LONG_TTL_MS);
     node = lab_node(lab, 1);
     lab_daemon_dies(lab, 1);
@@ -53,9 +52,8 @@ static void strand_the_grantee(void)
     assert_int_equal(cluster_grantee(lab_cluster(lab)), GRANTEE);
 }
 
-static void test_a_grant_without_a_lease_is_repeated_less_and_less_often(void **state)
+TEST(test_a_grant_without_a_lease_is_repeated_less_and_less_often)
 {
-    (void)state;
     strand_the_grantee();
     assert_in_range(lab_cluster(lab)->epoch, 3, 10);
     lab_node(lab, GRANTEE)->parted = 0;
@@ -64,37 +62,23 @@ static void test_a_grant_without_a_lease_is_repeated_less_and_less_often(void **
     assert_int_equal(cluster_grantee(lab_cluster(lab)), GRANTEE);
 }
 
-static void test_nobody_waits_for_such_a_grantee_when_it_is_lost(void **state)
+TEST(test_nobody_waits_for_such_a_grantee_when_it_is_lost)
 {
-    (void)state;
     strand_the_grantee();
     lab_power_off(lab, GRANTEE);
     lab_run(lab, 2 * TTL_MS);
     assert_int_equal(lab_cluster(lab)->phase, CLUSTER_REVOKED);
 }
 
-static void test_an_operator_does_not_wait_for_such_a_grantee(void **state)
+TEST(test_an_operator_does_not_wait_for_such_a_grantee)
 {
     const struct command failover = {
         .kind = COMMAND_REQUEST_SET,
         .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 2}
     };
 
-    (void)state;
     strand_the_grantee();
     lab_ask(lab, 2, &failover);
     lab_until(lab, lab_somebody_serves, 3 * TTL_MS);
     assert_int_equal(lab_primary(lab), 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_new_daemon_repeats_a_first_round_that_was_lost),
-        cmocka_unit_test(test_a_grant_without_a_lease_is_repeated_less_and_less_often),
-        cmocka_unit_test(test_nobody_waits_for_such_a_grantee_when_it_is_lost),
-        cmocka_unit_test(test_an_operator_does_not_wait_for_such_a_grantee),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,14 +37,13 @@ static bool is_revoked(const struct lab *self)
 }
 
 /* The replicas find each other first, and elect a leader. */
-static void test_a_short_outage_of_all_links_changes_no_epoch(void **state)
+TEST(test_a_short_outage_of_all_links_changes_no_epoch)
 {
     static const uint64_t spans_ms[][2] = {
         {500,  450},
         {1000, 200}
     };
 
-    (void)state;
     for (uint64_t i = 0; i < 6; i++) {
         start(i / 2 * 70);
         cut_all(spans_ms[i % 2][0]);
@@ -57,9 +56,8 @@ static void test_a_short_outage_of_all_links_changes_no_epoch(void **state)
     }
 }
 
-static void test_silence_counts_from_the_end_of_an_outage(void **state)
+TEST(test_silence_counts_from_the_end_of_an_outage)
 {
-    (void)state;
     start(0);
     cut_all(1000);
     assert_false(rounds_suspect(lab_node(lab, 2)->ha));
@@ -68,9 +66,8 @@ static void test_silence_counts_from_the_end_of_an_outage(void **state)
     lab_until(lab, is_revoked, 2 * TTL_MS);
 }
 
-static void test_after_an_outage_the_leader_waits_for_a_primary_that_may_be_suspended(void **state)
+TEST(test_after_an_outage_the_leader_waits_for_a_primary_that_may_be_suspended)
 {
-    (void)state;
     start(0);
     lab_node(lab, PRIMARY)->pg.facts.freeze.possible = true;
     lab_run(lab, TTL_MS);
@@ -80,9 +77,8 @@ static void test_after_an_outage_the_leader_waits_for_a_primary_that_may_be_susp
     lab_until(lab, is_revoked, 200);
 }
 
-static void test_a_lost_primary_is_revoked_after_three_missed_rounds(void **state)
+TEST(test_a_lost_primary_is_revoked_after_three_missed_rounds)
 {
-    (void)state;
     for (uint64_t phase_ms = 0; phase_ms < TTL_MS / 5; phase_ms += 70) {
         start(phase_ms);
         lab_power_off(lab, PRIMARY);
@@ -90,9 +86,8 @@ static void test_a_lost_primary_is_revoked_after_three_missed_rounds(void **stat
     }
 }
 
-static void test_a_long_election_is_no_outage(void **state)
+TEST(test_a_long_election_is_no_outage)
 {
-    (void)state;
     start(0);
     lab_node(lab, PRIMARY)->pg.facts.freeze.possible = true;
     lab_run(lab, TTL_MS);
@@ -104,9 +99,8 @@ static void test_a_long_election_is_no_outage(void **state)
 }
 
 /* Each time the replicas hear each other for less than the primary has to answer. */
-static void test_links_that_keep_failing_keep_no_lost_primary(void **state)
+TEST(test_links_that_keep_failing_keep_no_lost_primary)
 {
-    (void)state;
     start(0);
     lab_power_off(lab, PRIMARY);
     for (int i = 0; i < 12 && !is_revoked(lab); i++) {
@@ -117,9 +111,8 @@ static void test_links_that_keep_failing_keep_no_lost_primary(void **state)
 }
 
 /* In the outage the primary still leads and has its lease, so it could decide another rule. */
-static void test_commits_still_wait_for_standbys_that_stop_streaming_in_an_outage(void **state)
+TEST(test_commits_still_wait_for_standbys_that_stop_streaming_in_an_outage)
 {
-    (void)state;
     for (int is_outage = 0; is_outage <= 1; is_outage++) {
         start(0);
         for (uint64_t id = 2; id <= 3; id++) {
@@ -130,19 +123,4 @@ static void test_commits_still_wait_for_standbys_that_stop_streaming_in_an_outag
         assert_true(lab_node(lab, PRIMARY)->pg.facts.writable);
         assert_int_equal(lab_node(lab, PRIMARY)->pg.sync.wanted, is_outage);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_short_outage_of_all_links_changes_no_epoch),
-        cmocka_unit_test(test_silence_counts_from_the_end_of_an_outage),
-        cmocka_unit_test(test_after_an_outage_the_leader_waits_for_a_primary_that_may_be_suspended),
-        cmocka_unit_test(test_a_lost_primary_is_revoked_after_three_missed_rounds),
-        cmocka_unit_test(test_a_long_election_is_no_outage),
-        cmocka_unit_test(test_links_that_keep_failing_keep_no_lost_primary),
-        cmocka_unit_test(test_commits_still_wait_for_standbys_that_stop_streaming_in_an_outage),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,9 +63,8 @@ static uint64_t server_start_id(void)
 }
 
 /* Wherever between two rounds it ends. The steps of the lab are the way of its first rounds. */
-static void test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing(void **state)
+TEST(test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing)
 {
-    (void)state;
     for (uint64_t phase_ms = 0; phase_ms < TTL_MS / 10; phase_ms += 4 * (uint64_t)LAB_STEP_MS) {
         for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
             start(mode, TTL_MS);
@@ -79,9 +78,8 @@ static void test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing(void *
     }
 }
 
-static void test_a_daemon_that_is_back_after_the_revocation_keeps_its_server(void **state)
+TEST(test_a_daemon_that_is_back_after_the_revocation_keeps_its_server)
 {
-    (void)state;
     start(HA_SYNC_OFF, TTL_MS);
     const uint64_t start_id = server_start_id();
 
@@ -90,9 +88,8 @@ static void test_a_daemon_that_is_back_after_the_revocation_keeps_its_server(voi
     assert_int_equal(lab_cluster(lab)->epoch, 2);
 }
 
-static void test_silence_in_a_pause_is_not_held_against_the_primary(void **state)
+TEST(test_silence_in_a_pause_is_not_held_against_the_primary)
 {
-    (void)state;
     for (int hears_resume = 0; hears_resume < 2; hears_resume++) {
         start(HA_SYNC_OFF, TTL_MS);
         const uint64_t start_id = server_start_id();
@@ -135,9 +132,8 @@ static void shorten_ttl(void)
     assert_int_equal(lab_cluster(lab)->ttl_other_ms, TTL_MS);
 }
 
-static void test_commits_wait_for_no_stopped_replica_while_ttl_gets_shorter(void **state)
+TEST(test_commits_wait_for_no_stopped_replica_while_ttl_gets_shorter)
 {
-    (void)state;
     start(HA_SYNC_QUORUM, LONG_TTL_MS);
     shorten_ttl();
     restart_daemon(100);
@@ -150,9 +146,8 @@ static void test_commits_wait_for_no_stopped_replica_while_ttl_gets_shorter(void
 }
 
 /* The second time the round that gave the long lease is no longer among the newest ones. */
-static void test_a_node_joins_while_ttl_gets_shorter(void **state)
+TEST(test_a_node_joins_while_ttl_gets_shorter)
 {
-    (void)state;
     for (uint64_t after_ms = 0; after_ms < LONG_TTL_MS; after_ms += LONG_TTL_MS / 2) {
         start(HA_SYNC_OFF, LONG_TTL_MS);
         shorten_ttl();
@@ -163,9 +158,8 @@ static void test_a_node_joins_while_ttl_gets_shorter(void **state)
 }
 
 /* Rule 25: nobody knows which voters gave the lease that the guard may still have. */
-static void test_no_node_joins_beside_a_longer_lease_of_the_daemon_before(void **state)
+TEST(test_no_node_joins_beside_a_longer_lease_of_the_daemon_before)
 {
-    (void)state;
     start(HA_SYNC_OFF, LONG_TTL_MS);
     shorten_ttl();
     restart_daemon(100);
@@ -196,18 +190,16 @@ static uint64_t time_to_replace(enum ha_suspension_state state)
     return lab_newest(lab, COMMAND_GRANT)->at_ms - lab_newest(lab, COMMAND_REVOKE)->at_ms;
 }
 
-static void test_the_leader_waits_for_a_suspended_primary_that_it_hears(void **state)
+TEST(test_the_leader_waits_for_a_suspended_primary_that_it_hears)
 {
-    (void)state;
     assert_in_range(time_to_replace(HA_SUSPENSION_NONE), 0, TTL_MS - 1);
     assert_in_range(time_to_replace(HA_SUSPENSION_FROZEN), TTL_MS, 2 * TTL_MS);
 }
 
-static void test_a_primary_that_goes_on_alone_serves_on_in_the_new_era(void **state)
+TEST(test_a_primary_that_goes_on_alone_serves_on_in_the_new_era)
 {
     const uint64_t epoch = cluster_next_era(1, 0);
 
-    (void)state;
     start(HA_SYNC_QUORUM, TTL_MS);
     const uint64_t start_id = server_start_id();
 
@@ -235,9 +227,8 @@ static uint64_t go_on_alone(uint64_t id)
 }
 
 /* An era may begin with an upgrade, and then every voter has just been started. */
-static void test_no_new_daemon_waits_for_the_primary_that_begins_an_era(void **state)
+TEST(test_no_new_daemon_waits_for_the_primary_that_begins_an_era)
 {
-    (void)state;
     start(HA_SYNC_OFF, TTL_MS);
     const uint64_t start_id = server_start_id();
 
@@ -259,9 +250,8 @@ static void test_no_new_daemon_waits_for_the_primary_that_begins_an_era(void **s
     assert_int_equal(lab_cluster(lab)->epoch, epoch);
 }
 
-static void test_a_primary_that_was_just_granted_again_serves_on_in_a_new_era(void **state)
+TEST(test_a_primary_that_was_just_granted_again_serves_on_in_a_new_era)
 {
-    (void)state;
     start(HA_SYNC_OFF, TTL_MS);
     const uint64_t start_id = server_start_id();
 
@@ -291,16 +281,14 @@ static bool is_revoked_by_suspicion(bool is_from_pause)
     return lab_cluster(lab)->epoch > 1;
 }
 
-static void test_a_suspicion_from_the_time_of_a_pause_revokes_nothing(void **state)
+TEST(test_a_suspicion_from_the_time_of_a_pause_revokes_nothing)
 {
-    (void)state;
     assert_true(is_revoked_by_suspicion(false));
     assert_false(is_revoked_by_suspicion(true));
 }
 
-static void test_a_server_without_a_guard_is_ended_at_once_if_its_files_have_followed(void **state)
+TEST(test_a_server_without_a_guard_is_ended_at_once_if_its_files_have_followed)
 {
-    (void)state;
     start(HA_SYNC_OFF, TTL_MS);
     struct lab_pg *pg = &lab_node(lab, PRIMARY)->pg;
     const uint64_t start_id = server_start_id();
@@ -309,24 +297,4 @@ static void test_a_server_without_a_guard_is_ended_at_once_if_its_files_have_fol
     lab_guard_dies(lab, PRIMARY);
     lab_run(lab, TTL_MS / 4);
     assert_true(pg->facts.run == PG_RUN_STOPPED || server_start_id() != start_id);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_server_without_a_guard_is_ended_at_once_if_its_files_have_followed),
-        cmocka_unit_test(test_a_suspicion_from_the_time_of_a_pause_revokes_nothing),
-        cmocka_unit_test(test_a_primary_that_goes_on_alone_serves_on_in_the_new_era),
-        cmocka_unit_test(test_no_new_daemon_waits_for_the_primary_that_begins_an_era),
-        cmocka_unit_test(test_a_primary_that_was_just_granted_again_serves_on_in_a_new_era),
-        cmocka_unit_test(test_the_leader_waits_for_a_suspended_primary_that_it_hears),
-        cmocka_unit_test(test_a_daemon_that_is_back_within_half_of_ttl_changes_nothing),
-        cmocka_unit_test(test_a_daemon_that_is_back_after_the_revocation_keeps_its_server),
-        cmocka_unit_test(test_silence_in_a_pause_is_not_held_against_the_primary),
-        cmocka_unit_test(test_commits_wait_for_no_stopped_replica_while_ttl_gets_shorter),
-        cmocka_unit_test(test_a_node_joins_while_ttl_gets_shorter),
-        cmocka_unit_test(test_no_node_joins_beside_a_longer_lease_of_the_daemon_before),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -88,22 +88,21 @@ static bool second_pause_is_decided(const struct lab *any)
     return lab_count(any, COMMAND_PAUSE) == 2;
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     assert_int_equal(lab_primary(lab), PRIMARY);
     set_pause(true);
     lab_until(lab, is_free, 1000);
-    return 0;
 }
 
-static void test_a_primary_without_its_data_directory_keeps_the_pause(void **state)
+AROUND_EACH_TEST(set_up, NULL);
+
+TEST(test_a_primary_without_its_data_directory_keeps_the_pause)
 {
     struct lab_pg *pg = postgres(PRIMARY);
 
-    (void)state;
     lab_shut_down_by_hand(lab, PRIMARY);
     lab_run(lab, 100);
     pg->facts.data = PG_DATA_EMPTY;
@@ -118,9 +117,8 @@ static void test_a_primary_without_its_data_directory_keeps_the_pause(void **sta
 }
 
 /* Seed 8442813. */
-static void test_a_pause_that_comes_during_a_slow_stop_does_not_prolong_it(void **state)
+TEST(test_a_pause_that_comes_during_a_slow_stop_does_not_prolong_it)
 {
-    (void)state;
     set_pause(false);
     lab_until(lab, is_over, 1000);
     lab->dynamic.primary_stop_timeout_ms = 3000;
@@ -135,12 +133,11 @@ static void test_a_pause_that_comes_during_a_slow_stop_does_not_prolong_it(void 
 }
 
 /* The log comes piece by piece, and the pause is in a later one (seed 8493645). */
-static void test_a_primary_with_an_emptied_store_does_not_say_that_it_has_ended(void **state)
+TEST(test_a_primary_with_an_emptied_store_does_not_say_that_it_has_ended)
 {
     struct lab_node *node = lab_node(lab, PRIMARY);
     uint32_t pause_at = 0;
 
-    (void)state;
     while (lab->log[pause_at].command.kind != COMMAND_PAUSE) {
         pause_at++;
     }
@@ -154,9 +151,8 @@ static void test_a_primary_with_an_emptied_store_does_not_say_that_it_has_ended(
     assert_int_equal(node->ha->stopped.epoch, 0);
 }
 
-static void test_a_paused_primary_needs_no_majority(void **state)
+TEST(test_a_paused_primary_needs_no_majority)
 {
-    (void)state;
     lab_node(lab, PRIMARY)->cut = true;
     lab_run(lab, LONG_MS);
     assert_true(says_primary(lab));
@@ -172,9 +168,8 @@ static void test_a_paused_primary_needs_no_majority(void **state)
 }
 
 /* Another node went on alone, and so there would be two primaries until a person comes by. */
-static void test_a_paused_primary_ends_when_its_cluster_went_on_without_it(void **state)
+TEST(test_a_paused_primary_ends_when_its_cluster_went_on_without_it)
 {
-    (void)state;
     lab_node(lab, PRIMARY)->retired = true;
     lab_run(lab, 100);
     assert_false(says_primary(lab));
@@ -183,9 +178,8 @@ static void test_a_paused_primary_ends_when_its_cluster_went_on_without_it(void 
     assert_false(is_free(lab)); /* As long as it is, it keeps the addresses of the primary. */
 }
 
-static void test_it_also_ends_if_somebody_has_started_it(void **state)
+TEST(test_it_also_ends_if_somebody_has_started_it)
 {
-    (void)state;
     lab_shut_down_by_hand(lab, PRIMARY);
     lab_run(lab, 1000);
     lab_starts_by_hand(lab, PRIMARY);
@@ -194,9 +188,8 @@ static void test_it_also_ends_if_somebody_has_started_it(void **state)
 }
 
 /* It writes other WAL where the replicas have some already. */
-static void test_replicas_give_up_their_files_for_an_old_copy_of_the_primary(void **state)
+TEST(test_replicas_give_up_their_files_for_an_old_copy_of_the_primary)
 {
-    (void)state;
     lab_run(lab, 1000);
     assert_false(postgres(CANDIDATE)->facts.record.forked);
     postgres(PRIMARY)->facts.old_copy_wall_ms = 1;
@@ -213,9 +206,8 @@ static enum ha_member_state state_of(uint64_t id)
     return view.members[id - 1].status.state;
 }
 
-static void test_nobody_starts_what_users_have_stopped(void **state)
+TEST(test_nobody_starts_what_users_have_stopped)
 {
-    (void)state;
     lab_shut_down_by_hand(lab, PRIMARY);
     lab_postgres_dies(lab, CANDIDATE);
     lab_run(lab, LONG_MS);
@@ -232,9 +224,8 @@ static void test_nobody_starts_what_users_have_stopped(void **state)
     lab_until(lab, lab_all_is_well, LONG_MS);
 }
 
-static void test_what_is_stopped_when_the_pause_ends_is_started(void **state)
+TEST(test_what_is_stopped_when_the_pause_ends_is_started)
 {
-    (void)state;
     lab_postgres_dies(lab, PRIMARY);
     lab_run(lab, 1000);
     set_pause(false);
@@ -242,9 +233,8 @@ static void test_what_is_stopped_when_the_pause_ends_is_started(void **state)
     lab_until(lab, lab_all_is_well, LONG_MS);
 }
 
-static void test_an_operator_moves_a_paused_primary(void **state)
+TEST(test_an_operator_moves_a_paused_primary)
 {
-    (void)state;
     lab_switchover(lab, PRIMARY, PRIMARY, CANDIDATE, 7);
     lab_until(lab, candidate_serves, LONG_MS);
     lab_until(lab, lab_all_is_well, LONG_MS);
@@ -261,11 +251,10 @@ static void fail_over(void)
 }
 
 /* Its log says for a moment that the pause ends. */
-static void test_a_replica_started_by_hand_goes_on_when_the_primary_is_restarted(void **state)
+TEST(test_a_replica_started_by_hand_goes_on_when_the_primary_is_restarted)
 {
     uint64_t start_id;
 
-    (void)state;
     lab_restart_by_hand(lab, OTHER);
     lab_run(lab, 1000);
     start_id = postgres(OTHER)->facts.start_id;
@@ -276,9 +265,8 @@ static void test_a_replica_started_by_hand_goes_on_when_the_primary_is_restarted
     assert_int_equal(postgres(OTHER)->facts.start_id, start_id);
 }
 
-static void test_only_an_operator_replaces_a_lost_primary(void **state)
+TEST(test_only_an_operator_replaces_a_lost_primary)
 {
-    (void)state;
     lab_power_off(lab, PRIMARY);
     lab_run(lab, LONG_MS);
     assert_int_equal(lab_cluster(lab)->epoch, 1);
@@ -286,9 +274,8 @@ static void test_only_an_operator_replaces_a_lost_primary(void **state)
 }
 
 /* The node that was asked is cut off, and reaches a leader only in the pause (seed 8985372). */
-static void test_a_failover_from_before_a_pause_does_not_overrule_it(void **state)
+TEST(test_a_failover_from_before_a_pause_does_not_overrule_it)
 {
-    (void)state;
     set_pause(false);
     lab_until(lab, is_over, 1000);
     lab_run(lab, 100);
@@ -304,9 +291,8 @@ static void test_a_failover_from_before_a_pause_does_not_overrule_it(void **stat
 }
 
 /* Whoever asked for it did not know of the pause, and has not looked whether the primary runs. */
-static void test_a_failover_that_was_asked_for_before_a_pause_comes_first(void **state)
+TEST(test_a_failover_that_was_asked_for_before_a_pause_comes_first)
 {
-    (void)state;
     set_pause(false);
     lab_until(lab, is_over, 1000);
     lab_run(lab, 1000);
@@ -318,9 +304,8 @@ static void test_a_failover_that_was_asked_for_before_a_pause_comes_first(void *
     assert_int_equal(lab_count(lab, COMMAND_PAUSE), 2); /* Of epoch 1, and then of epoch 2. */
 }
 
-static void test_the_history_names_a_node_that_had_more_than_the_one_asked_for(void **state)
+TEST(test_the_history_names_a_node_that_had_more_than_the_one_asked_for)
 {
-    (void)state;
     postgres(CANDIDATE)->stalled = true;
     lab->write_bytes = 1000;
     lab_run(lab, 2000);
@@ -332,9 +317,8 @@ static void test_the_history_names_a_node_that_had_more_than_the_one_asked_for(v
 }
 
 /* People have stopped it for their work on that machine. */
-static void test_a_failover_does_not_start_the_stopped_primary_again(void **state)
+TEST(test_a_failover_does_not_start_the_stopped_primary_again)
 {
-    (void)state;
     postgres(CANDIDATE)->gets_no_wal = postgres(OTHER)->gets_no_wal = true;
     lab->write_bytes = 1000;
     lab_run(lab, 2000);
@@ -345,9 +329,8 @@ static void test_a_failover_does_not_start_the_stopped_primary_again(void **stat
     assert_int_equal(lab_primary(lab), CANDIDATE);
 }
 
-static void test_a_named_node_fetches_the_last_wal_of_the_stopped_primary(void **state)
+TEST(test_a_named_node_fetches_the_last_wal_of_the_stopped_primary)
 {
-    (void)state;
     postgres(CANDIDATE)->stalled = postgres(OTHER)->stalled = true;
     postgres(CANDIDATE)->fetches = true;
     lab->write_bytes = 1000;
@@ -360,11 +343,10 @@ static void test_a_named_node_fetches_the_last_wal_of_the_stopped_primary(void *
 }
 
 /* The operator has read the warning that another node has more WAL. */
-static void test_a_second_failover_replaces_one_that_has_no_grant_yet(void **state)
+TEST(test_a_second_failover_replaces_one_that_has_no_grant_yet)
 {
     struct command second = failover;
 
-    (void)state;
     lab_power_off(lab, PRIMARY);
     lab_run(lab, LONG_MS);
     postgres(CANDIDATE)->fails_to_cut = true;
@@ -381,9 +363,8 @@ static void test_a_second_failover_replaces_one_that_has_no_grant_yet(void **sta
     assert_int_equal(lab_primary(lab), OTHER);
 }
 
-static void test_a_failover_replaces_a_switchover_whose_primary_is_lost(void **state)
+TEST(test_a_failover_replaces_a_switchover_whose_primary_is_lost)
 {
-    (void)state;
     postgres(OTHER)->stalled = true; /* So the switchover waits. */
     lab->write_bytes = 1000000;
     lab_run(lab, 1000);
@@ -398,9 +379,8 @@ static void test_a_failover_replaces_a_switchover_whose_primary_is_lost(void **s
 
 /* The request waits for the named node to catch up. The primary may only be cut off, and write on.
  */
-static void test_a_failover_from_a_healthy_primary_does_not_overrule_the_pause(void **state)
+TEST(test_a_failover_from_a_healthy_primary_does_not_overrule_the_pause)
 {
-    (void)state;
     postgres(CANDIDATE)->stalled = true;
     lab->write_bytes = 1000000;
     lab_run(lab, 1000);
@@ -413,9 +393,8 @@ static void test_a_failover_from_a_healthy_primary_does_not_overrule_the_pause(v
 }
 
 /* The operator starts the node with all commits next, and does not expect this request any more. */
-static void test_a_failover_does_not_wait_for_a_majority(void **state)
+TEST(test_a_failover_does_not_wait_for_a_majority)
 {
-    (void)state;
     lab_power_off(lab, PRIMARY);
     lab_power_off(lab, OTHER);
     lab_run(lab, LONG_MS);
@@ -425,9 +404,8 @@ static void test_a_failover_does_not_wait_for_a_majority(void **state)
     assert_non_null(strstr(lab_reply(lab, CANDIDATE, 7)->text, "nothing was changed"));
 }
 
-static void test_a_failover_is_not_made_when_the_majority_is_back_much_later(void **state)
+TEST(test_a_failover_is_not_made_when_the_majority_is_back_much_later)
 {
-    (void)state;
     postgres(CANDIDATE)->stalled = true;
     lab->write_bytes = 1000;
     lab_run(lab, 2000);
@@ -446,9 +424,8 @@ static void test_a_failover_is_not_made_when_the_majority_is_back_much_later(voi
 }
 
 /* Its node has said that it is gone, and the leader may have handed over because of that. */
-static void test_what_ended_before_a_pause_is_not_left_to_users(void **state)
+TEST(test_what_ended_before_a_pause_is_not_left_to_users)
 {
-    (void)state;
     set_pause(false);
     lab_until(lab, is_over, 1000);
     lab_node(lab, CANDIDATE)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
@@ -459,9 +436,8 @@ static void test_what_ended_before_a_pause_is_not_left_to_users(void **state)
     lab_until(lab, second_epoch_serves, LONG_MS);
 }
 
-static void test_a_daemon_that_is_stopped_leaves_postgresql_running(void **state)
+TEST(test_a_daemon_that_is_stopped_leaves_postgresql_running)
 {
-    (void)state;
     lab_local(lab, PRIMARY, HA_LOCAL_LEAVE, 7);
     lab_run(lab, 1000);
     assert_true(lab_node(lab, PRIMARY)->left);
@@ -474,9 +450,8 @@ static bool candidate_streams(const struct lab *any)
     return text_equal(any->nodes[CANDIDATE - 1].pg.facts.receiver_state, "streaming");
 }
 
-static void test_a_replica_streams_after_each_start(void **state)
+TEST(test_a_replica_streams_after_each_start)
 {
-    (void)state;
     lab_local(lab, CANDIDATE, HA_LOCAL_RESTART, 7);
     lab_run(lab, 1000);
     assert_true(candidate_streams(lab));
@@ -491,9 +466,8 @@ static void test_a_replica_streams_after_each_start(void **state)
 }
 
 /* The files are closed to others until the daemon knows of the pause. */
-static void test_a_primary_that_was_started_as_a_standby_comes_back(void **state)
+TEST(test_a_primary_that_was_started_as_a_standby_comes_back)
 {
-    (void)state;
     lab_restart_by_hand(lab, PRIMARY);
     lab_run(lab, LONG_MS);
     assert_true(postgres(PRIMARY)->facts.in_recovery); /* Whoever has started it wants it so. */
@@ -503,11 +477,10 @@ static void test_a_primary_that_was_started_as_a_standby_comes_back(void **state
 }
 
 /* A restart would not end its recovery. */
-static void test_a_primary_at_the_target_of_a_recovery_says_what_ends_it(void **state)
+TEST(test_a_primary_at_the_target_of_a_recovery_says_what_ends_it)
 {
     static struct ha_view view;
 
-    (void)state;
     lab_restart_by_hand(lab, PRIMARY);
     postgres(PRIMARY)->facts.replay_paused = true;
     lab_run(lab, 2000);
@@ -515,11 +488,10 @@ static void test_a_primary_at_the_target_of_a_recovery_says_what_ends_it(void **
     assert_non_null(strstr(view.members[PRIMARY - 1].problem, "pg_wal_replay_resume()"));
 }
 
-static void test_nobody_is_told_to_promote_a_replica_at_its_recovery_target(void **state)
+TEST(test_nobody_is_told_to_promote_a_replica_at_its_recovery_target)
 {
     static struct ha_view view;
 
-    (void)state;
     postgres(OTHER)->facts.replay_paused = true;
     lab_run(lab, 2000);
     ha_view(lab_node(lab, PRIMARY)->ha, lab->now_ms, &view);
@@ -527,11 +499,10 @@ static void test_nobody_is_told_to_promote_a_replica_at_its_recovery_target(void
 }
 
 /* A WAL sender waits for ever for a standby that is ahead of it. Nobody can log in meanwhile. */
-static void test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs(void **state)
+TEST(test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs)
 {
     struct pg_facts *facts = &postgres(PRIMARY)->facts;
 
-    (void)state;
     lab_restart_by_hand(lab, PRIMARY);
     facts->sql_ok = false;
     facts->unfit = PG_UNFIT_SHUTTING;
@@ -542,18 +513,16 @@ static void test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs(void
     lab_until(lab, lab_all_is_well, LONG_MS);
 }
 
-static void test_it_is_restarted_as_a_primary_if_somebody_asks(void **state)
+TEST(test_it_is_restarted_as_a_primary_if_somebody_asks)
 {
-    (void)state;
     lab_restart_by_hand(lab, PRIMARY);
     lab_run(lab, 1000);
     lab_local(lab, PRIMARY, HA_LOCAL_RESTART, 7);
     lab_until(lab, says_primary, LONG_MS);
 }
 
-static void test_a_restart_starts_what_users_have_stopped(void **state)
+TEST(test_a_restart_starts_what_users_have_stopped)
 {
-    (void)state;
     for (uint64_t id = CANDIDATE; id >= PRIMARY; id--) {
         lab_shut_down_by_hand(lab, id);
         lab_run(lab, 1000);
@@ -566,12 +535,11 @@ static void test_a_restart_starts_what_users_have_stopped(void **state)
     lab_until(lab, is_free, 1000);
 }
 
-static void test_what_was_scheduled_does_not_happen_in_a_pause(void **state)
+TEST(test_what_was_scheduled_does_not_happen_in_a_pause)
 {
     const uint64_t at_ms = lab->now_ms + 5000;
     const uint64_t start_id = postgres(OTHER)->facts.start_id;
 
-    (void)state;
     set_pause(false);
     lab_until(lab, is_over, 1000);
     lab_local_with(
@@ -597,9 +565,8 @@ static void test_what_was_scheduled_does_not_happen_in_a_pause(void **state)
         cluster_outcome(lab_cluster(lab), 8)->text, "Switchover failed: the cluster is paused");
 }
 
-static void test_a_daemon_that_starts_in_a_pause_leaves_postgresql_alone(void **state)
+TEST(test_a_daemon_that_starts_in_a_pause_leaves_postgresql_alone)
 {
-    (void)state;
     lab_power_off(lab, PRIMARY);
     lab_run(lab, 1000);
     lab_power_on(lab, PRIMARY);
@@ -609,9 +576,8 @@ static void test_a_daemon_that_starts_in_a_pause_leaves_postgresql_alone(void **
     assert_int_equal(lab_cluster(lab)->epoch, 1);
 }
 
-static void test_a_daemon_that_starts_apart_leaves_postgresql_alone(void **state)
+TEST(test_a_daemon_that_starts_apart_leaves_postgresql_alone)
 {
-    (void)state;
     lab_daemon_dies(lab, PRIMARY);
     lab_guard_dies(lab, PRIMARY);
     lab_node(lab, PRIMARY)->cut = true;
@@ -624,12 +590,11 @@ static void test_a_daemon_that_starts_apart_leaves_postgresql_alone(void **state
 }
 
 /* People who type `resume` at that moment must not be told that there is no pause. */
-static void test_a_daemon_that_has_not_applied_its_log_knows_of_the_pause(void **state)
+TEST(test_a_daemon_that_has_not_applied_its_log_knows_of_the_pause)
 {
     static struct ha_view view;
     struct ha_health health;
 
-    (void)state;
     lab_daemon_dies(lab, OTHER);
     lab_node(lab, OTHER)->cut = true;
     lab_daemon_starts(lab, OTHER);
@@ -645,9 +610,8 @@ static void test_a_daemon_that_has_not_applied_its_log_knows_of_the_pause(void *
 }
 
 /* It has the server of an epoch whose grant it is still to read. */
-static void test_a_daemon_that_applies_its_log_slowly_says_nothing_too_early(void **state)
+TEST(test_a_daemon_that_applies_its_log_slowly_says_nothing_too_early)
 {
-    (void)state;
     set_pause(false);
     lab_until(lab, is_over, LONG_MS);
     lab_node(lab, PRIMARY)->deaf = true;
@@ -664,9 +628,8 @@ static void test_a_daemon_that_applies_its_log_slowly_says_nothing_too_early(voi
     assert_true(says_primary(lab));
 }
 
-static void test_a_stopped_replica_is_started_when_it_is_built_anew(void **state)
+TEST(test_a_stopped_replica_is_started_when_it_is_built_anew)
 {
-    (void)state;
     lab_shut_down_by_hand(lab, CANDIDATE);
     lab_run(lab, 1000);
     lab_local(lab, CANDIDATE, HA_LOCAL_REINIT, 7);
@@ -674,9 +637,8 @@ static void test_a_stopped_replica_is_started_when_it_is_built_anew(void **state
     assert_true(candidate_streams(lab));
 }
 
-static void test_a_daemon_that_starts_when_the_pause_ends(void **state)
+TEST(test_a_daemon_that_starts_when_the_pause_ends)
 {
-    (void)state;
     lab_daemon_dies(lab, PRIMARY);
     lab_guard_dies(lab, PRIMARY);
     set_pause(false);
@@ -687,9 +649,8 @@ static void test_a_daemon_that_starts_when_the_pause_ends(void **state)
 }
 
 /* Its postmaster was killed together with the guard. */
-static void test_what_is_left_of_a_killed_primary_does_not_hold_up_the_end(void **state)
+TEST(test_what_is_left_of_a_killed_primary_does_not_hold_up_the_end)
 {
-    (void)state;
     postgres(PRIMARY)->facts.run = PG_RUN_DYING;
     postgres(PRIMARY)->facts.sql_ok = false;
     lab_run(lab, 1000);
@@ -698,11 +659,10 @@ static void test_what_is_left_of_a_killed_primary_does_not_hold_up_the_end(void 
     lab_until(lab, lab_all_is_well, LONG_MS);
 }
 
-static void test_a_pause_without_its_primary_does_not_end_and_says_so(void **state)
+TEST(test_a_pause_without_its_primary_does_not_end_and_says_so)
 {
     static struct ha_view view;
 
-    (void)state;
     lab_power_off(lab, PRIMARY);
     lab_run(lab, LONG_MS);
     set_pause(false);
@@ -716,9 +676,8 @@ static void test_a_pause_without_its_primary_does_not_end_and_says_so(void **sta
 }
 
 /* The whole machine room loses its power in the pause, and the machine of the primary is lost. */
-static void test_replicas_start_when_the_pause_is_to_end_without_its_primary(void **state)
+TEST(test_replicas_start_when_the_pause_is_to_end_without_its_primary)
 {
-    (void)state;
     lab_power_off(lab, PRIMARY);
     lab_power_off(lab, CANDIDATE);
     lab_power_off(lab, OTHER);
@@ -733,11 +692,10 @@ static void test_replicas_start_when_the_pause_is_to_end_without_its_primary(voi
     lab_until(lab, candidate_serves, LONG_MS);
 }
 
-static void test_people_read_why_a_pause_does_not_begin(void **state)
+TEST(test_people_read_why_a_pause_does_not_begin)
 {
     static struct ha_view view;
 
-    (void)state;
     set_pause(false);
     lab_until(lab, is_over, 1000);
     postgres(PRIMARY)->fails_to_record = true;
@@ -753,9 +711,8 @@ static void test_people_read_why_a_pause_does_not_begin(void **state)
     assert_string_equal(view.members[PRIMARY - 1].problem, "");
 }
 
-static void test_the_primary_is_left_to_users_again_if_a_switchover_fails(void **state)
+TEST(test_the_primary_is_left_to_users_again_if_a_switchover_fails)
 {
-    (void)state;
     postgres(PRIMARY)->fails_to_prepare = true;
     lab_switchover(lab, PRIMARY, PRIMARY, CANDIDATE, 7);
     lab_until(lab, second_pause_is_decided, 3 * LONG_MS); /* It is tried for a while. */
@@ -765,11 +722,10 @@ static void test_the_primary_is_left_to_users_again_if_a_switchover_fails(void *
     assert_int_equal(lab_cluster(lab)->epoch, 1);
 }
 
-static void test_people_read_why_a_pause_does_not_end_at_a_stopped_primary(void **state)
+TEST(test_people_read_why_a_pause_does_not_end_at_a_stopped_primary)
 {
     static struct ha_view view;
 
-    (void)state;
     lab_shut_down_by_hand(lab, PRIMARY);
     postgres(PRIMARY)->port_is_taken = true;
     set_pause(false);
@@ -781,11 +737,10 @@ static void test_people_read_why_a_pause_does_not_end_at_a_stopped_primary(void 
     lab_until(lab, lab_all_is_well, 3 * LONG_MS);
 }
 
-static void test_people_read_that_the_guard_keeps_its_deadline_in_a_pause(void **state)
+TEST(test_people_read_that_the_guard_keeps_its_deadline_in_a_pause)
 {
     static struct ha_view view;
 
-    (void)state;
     set_pause(false);
     lab_until(lab, is_over, 1000);
     postgres(PRIMARY)->has_old_guard = true;
@@ -797,11 +752,10 @@ static void test_people_read_that_the_guard_keeps_its_deadline_in_a_pause(void *
 }
 
 /* By their positions the replicas have more than the primary. */
-static void test_a_backup_that_was_restored_in_a_pause_is_what_all_go_on_with(void **state)
+TEST(test_a_backup_that_was_restored_in_a_pause_is_what_all_go_on_with)
 {
     const uint32_t timeline = 5;
 
-    (void)state;
     lab_shut_down_by_hand(lab, PRIMARY);
     postgres(PRIMARY)->timeline = timeline;
     postgres(PRIMARY)->history |= UINT64_C(1) << timeline;
@@ -818,9 +772,8 @@ static void test_a_backup_that_was_restored_in_a_pause_is_what_all_go_on_with(vo
     assert_int_equal(lab_cluster(lab)->epoch, 2);
 }
 
-static void test_a_primary_that_was_stopped_by_hand_can_be_replaced(void **state)
+TEST(test_a_primary_that_was_stopped_by_hand_can_be_replaced)
 {
-    (void)state;
     lab_shut_down_by_hand(lab, PRIMARY);
     lab_run(lab, LONG_MS);
     assert_int_equal(lab_cluster(lab)->epoch, 1);
@@ -832,9 +785,8 @@ static void test_a_primary_that_was_stopped_by_hand_can_be_replaced(void **state
 }
 
 /* Its operator was wrong: it still runs. */
-static void test_a_replaced_primary_does_not_write_on(void **state)
+TEST(test_a_replaced_primary_does_not_write_on)
 {
-    (void)state;
     lab_daemon_dies(lab, PRIMARY);
     lab_guard_dies(lab, PRIMARY);
     fail_over();
@@ -845,9 +797,8 @@ static void test_a_replaced_primary_does_not_write_on(void **state)
 }
 
 /* Its clients have all connections, so only its files say that it is a primary. */
-static void test_it_does_not_write_on_if_the_daemon_cannot_log_in(void **state)
+TEST(test_it_does_not_write_on_if_the_daemon_cannot_log_in)
 {
-    (void)state;
     lab_daemon_dies(lab, PRIMARY);
     lab_guard_dies(lab, PRIMARY);
     fail_over();
@@ -859,9 +810,8 @@ static void test_it_does_not_write_on_if_the_daemon_cannot_log_in(void **state)
     assert_true(postgres(PRIMARY)->facts.in_recovery || first_is_stopped(lab));
 }
 
-static void test_a_replaced_primary_cannot_be_started_as_one(void **state)
+TEST(test_a_replaced_primary_cannot_be_started_as_one)
 {
-    (void)state;
     lab_postgres_dies(lab, PRIMARY);
     lab_run(lab, 1000);
     lab_node(lab, PRIMARY)->cut = true;
@@ -873,11 +823,10 @@ static void test_a_replaced_primary_cannot_be_started_as_one(void **state)
     assert_true(first_is_stopped(lab));
 }
 
-static void test_people_read_that_resume_discards_a_promotion_by_hand(void **state)
+TEST(test_people_read_that_resume_discards_a_promotion_by_hand)
 {
     static struct ha_view view;
 
-    (void)state;
     lab_shut_down_by_hand(lab, PRIMARY);
     postgres(OTHER)->timeline++;
     lab_shut_down_by_hand(lab, OTHER);
@@ -888,9 +837,8 @@ static void test_people_read_that_resume_discards_a_promotion_by_hand(void **sta
 }
 
 /* Somebody has recovered the primary by hand, and the replicas have followed. */
-static void test_a_timeline_that_the_primary_began_in_a_pause_is_ours(void **state)
+TEST(test_a_timeline_that_the_primary_began_in_a_pause_is_ours)
 {
-    (void)state;
     for (uint64_t id = 1; id <= 3; id++) {
         postgres(id)->timeline = 5;
         postgres(id)->history |= 1U << 5;
@@ -900,65 +848,4 @@ static void test_a_timeline_that_the_primary_began_in_a_pause_is_ours(void **sta
     lab_until(lab, candidate_serves, LONG_MS);
     assert_int_equal(lab_cluster(lab)->epoch, 2);
     assert_false(postgres(OTHER)->facts.record.forked);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_paused_primary_needs_no_majority),
-        TEST(test_a_paused_primary_ends_when_its_cluster_went_on_without_it),
-        TEST(test_it_also_ends_if_somebody_has_started_it),
-        TEST(test_nobody_starts_what_users_have_stopped),
-        TEST(test_what_is_stopped_when_the_pause_ends_is_started),
-        TEST(test_an_operator_moves_a_paused_primary),
-        TEST(test_a_replica_started_by_hand_goes_on_when_the_primary_is_restarted),
-        TEST(test_only_an_operator_replaces_a_lost_primary),
-        TEST(test_a_failover_that_was_asked_for_before_a_pause_comes_first),
-        TEST(test_a_failover_from_before_a_pause_does_not_overrule_it),
-        TEST(test_the_history_names_a_node_that_had_more_than_the_one_asked_for),
-        TEST(test_a_failover_does_not_start_the_stopped_primary_again),
-        TEST(test_a_second_failover_replaces_one_that_has_no_grant_yet),
-        TEST(test_a_failover_replaces_a_switchover_whose_primary_is_lost),
-        TEST(test_a_failover_from_a_healthy_primary_does_not_overrule_the_pause),
-        TEST(test_a_named_node_fetches_the_last_wal_of_the_stopped_primary),
-        TEST(test_a_failover_does_not_wait_for_a_majority),
-        TEST(test_a_failover_is_not_made_when_the_majority_is_back_much_later),
-        TEST(test_what_ended_before_a_pause_is_not_left_to_users),
-        TEST(test_a_daemon_that_is_stopped_leaves_postgresql_running),
-        TEST(test_a_replica_streams_after_each_start),
-        TEST(test_replicas_give_up_their_files_for_an_old_copy_of_the_primary),
-        TEST(test_a_primary_that_was_started_as_a_standby_comes_back),
-        TEST(test_a_primary_at_the_target_of_a_recovery_says_what_ends_it),
-        TEST(test_nobody_is_told_to_promote_a_replica_at_its_recovery_target),
-        TEST(test_a_pause_ends_although_the_shutdown_of_such_a_standby_hangs),
-        TEST(test_it_is_restarted_as_a_primary_if_somebody_asks),
-        TEST(test_a_restart_starts_what_users_have_stopped),
-        TEST(test_what_was_scheduled_does_not_happen_in_a_pause),
-        TEST(test_a_daemon_that_starts_in_a_pause_leaves_postgresql_alone),
-        TEST(test_a_daemon_that_starts_apart_leaves_postgresql_alone),
-        TEST(test_a_daemon_that_has_not_applied_its_log_knows_of_the_pause),
-        TEST(test_a_daemon_that_applies_its_log_slowly_says_nothing_too_early),
-        TEST(test_a_stopped_replica_is_started_when_it_is_built_anew),
-        TEST(test_a_daemon_that_starts_when_the_pause_ends),
-        TEST(test_what_is_left_of_a_killed_primary_does_not_hold_up_the_end),
-        TEST(test_a_pause_without_its_primary_does_not_end_and_says_so),
-        TEST(test_replicas_start_when_the_pause_is_to_end_without_its_primary),
-        TEST(test_people_read_why_a_pause_does_not_begin),
-        TEST(test_people_read_why_a_pause_does_not_end_at_a_stopped_primary),
-        TEST(test_the_primary_is_left_to_users_again_if_a_switchover_fails),
-        TEST(test_people_read_that_the_guard_keeps_its_deadline_in_a_pause),
-        TEST(test_a_backup_that_was_restored_in_a_pause_is_what_all_go_on_with),
-        TEST(test_a_primary_that_was_stopped_by_hand_can_be_replaced),
-        TEST(test_a_replaced_primary_does_not_write_on),
-        TEST(test_it_does_not_write_on_if_the_daemon_cannot_log_in),
-        TEST(test_a_replaced_primary_cannot_be_started_as_one),
-        TEST(test_people_read_that_resume_discards_a_promotion_by_hand),
-        TEST(test_a_timeline_that_the_primary_began_in_a_pause_is_ours),
-        TEST(test_a_primary_without_its_data_directory_keeps_the_pause),
-        TEST(test_a_pause_that_comes_during_a_slow_stop_does_not_prolong_it),
-        TEST(test_a_primary_with_an_emptied_store_does_not_say_that_it_has_ended),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

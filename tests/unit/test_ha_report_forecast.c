@@ -81,9 +81,8 @@ static void assert_comes_true(const char *site, enum forecast_state state, const
     assert_int_equal(lab_primary(lab), forecast->successor);
 }
 
-static void test_a_synchronous_replica_in_another_site_takes_over(void **state)
+TEST(test_a_synchronous_replica_in_another_site_takes_over)
 {
-    (void)state;
     start("ababC", HA_SYNC_ON);
     assert_true(forecast_of("dca")->synchronous);
     assert_false(all_sites()->sites[0].confirms_alone);
@@ -91,9 +90,8 @@ static void test_a_synchronous_replica_in_another_site_takes_over(void **state)
         "dca", FORECAST_OK, "If dca is lost now, n2 takes over, and no commit is lost.");
 }
 
-static void test_the_successor_is_not_the_neighbour_of_the_primary(void **state)
+TEST(test_the_successor_is_not_the_neighbour_of_the_primary)
 {
-    (void)state;
     start("aabbC", HA_SYNC_OFF);
     assert_comes_true(
         "dca", FORECAST_RISK,
@@ -101,9 +99,8 @@ static void test_the_successor_is_not_the_neighbour_of_the_primary(void **state)
         "lost.");
 }
 
-static void test_nobody_takes_over_if_all_synchronous_replicas_are_lost_too(void **state)
+TEST(test_nobody_takes_over_if_all_synchronous_replicas_are_lost_too)
 {
-    (void)state;
     start("aabbC", HA_SYNC_ON);
     assert_true(all_sites()->sites[0].confirms_alone);
     assert_false(all_sites()->sites[1].confirms_alone);
@@ -114,9 +111,8 @@ static void test_nobody_takes_over_if_all_synchronous_replicas_are_lost_too(void
         "in that site, so n3 may be missing commits.");
 }
 
-static void test_in_quorum_mode_one_replica_beside_the_primary_is_too_many(void **state)
+TEST(test_in_quorum_mode_one_replica_beside_the_primary_is_too_many)
 {
-    (void)state;
     start("aabbC", HA_SYNC_QUORUM);
     assert_comes_true(
         "dca", FORECAST_NONE,
@@ -124,9 +120,8 @@ static void test_in_quorum_mode_one_replica_beside_the_primary_is_too_many(void 
         "commit are in that site, so n3 may be missing commits.");
 }
 
-static void test_a_site_with_most_votes_takes_the_cluster_with_it(void **state)
+TEST(test_a_site_with_most_votes_takes_the_cluster_with_it)
 {
-    (void)state;
     start("aaabb", HA_SYNC_OFF);
     assert_non_null(strstr(forecast_of("dca")->help, "three sites"));
     assert_comes_true(
@@ -139,9 +134,8 @@ static void test_a_site_with_most_votes_takes_the_cluster_with_it(void **state)
         "left, which is not a majority.");
 }
 
-static void test_a_member_that_is_off_already_has_no_vote_to_give(void **state)
+TEST(test_a_member_that_is_off_already_has_no_vote_to_give)
 {
-    (void)state;
     start("aabbC", HA_SYNC_OFF);
     assert_string_equal(forecast_of("dcb")->text, "If dcb is lost now, n1 remains the primary.");
     lab_power_off(lab, 5);
@@ -156,9 +150,8 @@ static void test_a_member_that_is_off_already_has_no_vote_to_give(void **state)
         "left, which is not a majority.");
 }
 
-static void test_a_primary_that_has_all_votes_needs_no_other_site(void **state)
+TEST(test_a_primary_that_has_all_votes_needs_no_other_site)
 {
-    (void)state;
     start("abb", HA_SYNC_OFF);
     (void)lab_stop(lab, "3");
     (void)lab_stop(lab, "2");
@@ -170,9 +163,8 @@ static void test_a_primary_that_has_all_votes_needs_no_other_site(void **state)
         "dcb", FORECAST_OK, "No node in dcb is responding. Without them n1 remains the primary.");
 }
 
-static void test_commits_wait_in_strict_mode_if_no_replica_is_left(void **state)
+TEST(test_commits_wait_in_strict_mode_if_no_replica_is_left)
 {
-    (void)state;
     start("abC", HA_SYNC_ON);
     assert_comes_true(
         "dcb", FORECAST_OK,
@@ -189,9 +181,8 @@ static void test_commits_wait_in_strict_mode_if_no_replica_is_left(void **state)
         "can be synchronous, and synchronous_mode_strict is on.");
 }
 
-static void test_in_strict_mode_a_nosync_replica_keeps_the_commits_going(void **state)
+TEST(test_in_strict_mode_a_nosync_replica_keeps_the_commits_going)
 {
-    (void)state;
     place("abc", HA_SYNC_ON);
     lab->dynamic.sync_strict = true;
     lab_node(lab, 3)->ha->settings.nosync = lab_node(lab, 3)->settings.nosync = true;
@@ -203,9 +194,8 @@ static void test_in_strict_mode_a_nosync_replica_keeps_the_commits_going(void **
 }
 
 /* n3 streams from n2, which is lost, or which takes over. */
-static void test_a_replica_in_a_cascade_keeps_the_commits_going(void **state)
+TEST(test_a_replica_in_a_cascade_keeps_the_commits_going)
 {
-    (void)state;
     for (int i = 0; i < 4; i++) {
         const char *site = i % 2 == 0 ? "dca" : "dcb";
         uint64_t primary;
@@ -231,9 +221,8 @@ static void test_a_replica_in_a_cascade_keeps_the_commits_going(void **state)
     }
 }
 
-static void test_failsafe_mode_bears_the_loss_of_witnesses(void **state)
+TEST(test_failsafe_mode_bears_the_loss_of_witnesses)
 {
-    (void)state;
     place("aaBB", HA_SYNC_OFF);
     lab->dynamic.failsafe_mode = true;
     settle();
@@ -246,9 +235,8 @@ static void test_failsafe_mode_bears_the_loss_of_witnesses(void **state)
         "on.");
 }
 
-static void test_a_standby_cluster_loses_no_commit(void **state)
+TEST(test_a_standby_cluster_loses_no_commit)
 {
-    (void)state;
     place("abc", HA_SYNC_OFF);
     lab->dynamic.standby_cluster = true;
     lab_until(lab, lab_all_follow_outside, 10000);
@@ -264,9 +252,8 @@ static void test_a_standby_cluster_loses_no_commit(void **state)
     assert_int_equal(lab_standby_leader(lab), 2);
 }
 
-static void test_sites_are_listed_only_if_the_members_differ(void **state)
+TEST(test_sites_are_listed_only_if_the_members_differ)
 {
-    (void)state;
     start("---", HA_SYNC_OFF);
     assert_int_equal(all_sites()->count, 0);
     start("aaa", HA_SYNC_OFF);
@@ -277,11 +264,10 @@ static void test_sites_are_listed_only_if_the_members_differ(void **state)
     assert_int_equal(all_sites()->sites[1].forecast.voters_left, 2);
 }
 
-static void test_no_node_is_said_to_take_over_without_a_majority(void **state)
+TEST(test_no_node_is_said_to_take_over_without_a_majority)
 {
     struct forecast forecast;
 
-    (void)state;
     start("---", HA_SYNC_OFF);
     lab_power_off(lab, 3);
     lab_run(lab, 2 * lab->dynamic.ttl_ms);
@@ -293,26 +279,4 @@ static void test_no_node_is_said_to_take_over_without_a_majority(void **state)
     forecast_make(lab_node(lab, 2)->ha, &forecast);
     assert_int_equal(forecast.state, FORECAST_NO_PRIMARY);
     assert_non_null(strstr(forecast.candidates[1].text, "without a majority"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_no_node_is_said_to_take_over_without_a_majority),
-        cmocka_unit_test(test_a_synchronous_replica_in_another_site_takes_over),
-        cmocka_unit_test(test_the_successor_is_not_the_neighbour_of_the_primary),
-        cmocka_unit_test(test_nobody_takes_over_if_all_synchronous_replicas_are_lost_too),
-        cmocka_unit_test(test_in_quorum_mode_one_replica_beside_the_primary_is_too_many),
-        cmocka_unit_test(test_a_site_with_most_votes_takes_the_cluster_with_it),
-        cmocka_unit_test(test_a_member_that_is_off_already_has_no_vote_to_give),
-        cmocka_unit_test(test_a_primary_that_has_all_votes_needs_no_other_site),
-        cmocka_unit_test(test_commits_wait_in_strict_mode_if_no_replica_is_left),
-        cmocka_unit_test(test_in_strict_mode_a_nosync_replica_keeps_the_commits_going),
-        cmocka_unit_test(test_a_replica_in_a_cascade_keeps_the_commits_going),
-        cmocka_unit_test(test_failsafe_mode_bears_the_loss_of_witnesses),
-        cmocka_unit_test(test_a_standby_cluster_loses_no_commit),
-        cmocka_unit_test(test_sites_are_listed_only_if_the_members_differ),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,15 +12,15 @@
 
 static struct lab *lab;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, TTL_MS);
     assert_int_equal(lab_primary(lab), PRIMARY);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static const struct ha_view *view_of(uint64_t id)
 {
@@ -50,9 +50,8 @@ static void lose_leader(void)
     lab->leader = 0;
 }
 
-static void test_voters_that_wait_for_their_disks_are_not_said_to_be_down(void **state)
+TEST(test_voters_that_wait_for_their_disks_are_not_said_to_be_down)
 {
-    (void)state;
     lose_leader();
     lab->term++;
     lab_run(lab, 12000);
@@ -64,9 +63,8 @@ static void test_voters_that_wait_for_their_disks_are_not_said_to_be_down(void *
     }
 }
 
-static void test_slow_disks_are_the_cause_even_if_a_minority_is_down(void **state)
+TEST(test_slow_disks_are_the_cause_even_if_a_minority_is_down)
 {
-    (void)state;
     lab_power_off(lab, PRIMARY);
     lose_leader();
     lab->term++;
@@ -75,9 +73,8 @@ static void test_slow_disks_are_the_cause_even_if_a_minority_is_down(void **stat
     assert_advises_no_failover(view_of(2)->problem);
 }
 
-static void test_no_cause_is_named_without_evidence(void **state)
+TEST(test_no_cause_is_named_without_evidence)
 {
-    (void)state;
     lose_leader();
     lab_run(lab, 12000);
     assert_says(view_of(2)->problem, "all nodes are running, but they have not elected a leader");
@@ -87,11 +84,10 @@ static void test_no_cause_is_named_without_evidence(void **state)
     assert_says(view_of(2)->problem, "there is no quorum: start the nodes that are down");
 }
 
-static void test_a_primary_that_was_stopped_for_lack_of_a_quorum_has_no_forecast(void **state)
+TEST(test_a_primary_that_was_stopped_for_lack_of_a_quorum_has_no_forecast)
 {
     const struct forecast *forecast = NULL;
 
-    (void)state;
     lab_power_off(lab, 2);
     lab_power_off(lab, 3);
     for (int i = 0; i < 10; i++) { /* It is frozen at first. */
@@ -106,9 +102,8 @@ static void test_a_primary_that_was_stopped_for_lack_of_a_quorum_has_no_forecast
     assert_string_equal(forecast->candidates[0].text, "is stopped");
 }
 
-static void test_a_lost_primary_does_not_run_beside_its_successor(void **state)
+TEST(test_a_lost_primary_does_not_run_beside_its_successor)
 {
-    (void)state;
     lab_power_off(lab, PRIMARY);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     /* With this ttl its last status would stay fresh for 5 s. */
@@ -118,28 +113,11 @@ static void test_a_lost_primary_does_not_run_beside_its_successor(void **state)
     assert_true(view_of(2)->members[2].fresh);
 }
 
-static void test_the_old_primary_stays_visible_through_a_switchover(void **state)
+TEST(test_the_old_primary_stays_visible_through_a_switchover)
 {
-    (void)state;
     lab_switchover(lab, PRIMARY, PRIMARY, 2, 7);
     for (uint64_t end_ms = lab->now_ms + 2 * TTL_MS; lab->now_ms < end_ms; lab_step(lab)) {
         assert_true(view_of(3)->members[0].fresh);
     }
     assert_int_equal(lab_primary(lab), 2);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_voters_that_wait_for_their_disks_are_not_said_to_be_down),
-        TEST(test_slow_disks_are_the_cause_even_if_a_minority_is_down),
-        TEST(test_no_cause_is_named_without_evidence),
-        TEST(test_a_primary_that_was_stopped_for_lack_of_a_quorum_has_no_forecast),
-        TEST(test_a_lost_primary_does_not_run_beside_its_successor),
-        TEST(test_the_old_primary_stays_visible_through_a_switchover),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

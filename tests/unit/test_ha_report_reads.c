@@ -62,9 +62,8 @@ static void accept_findings(const char *entries)
     lab_run(lab, 2000);
 }
 
-static void test_wrong_rows_end_reads_until_each_finding_is_accepted(void **state)
+TEST(test_wrong_rows_end_reads_until_each_finding_is_accepted)
 {
-    (void)state;
     begin(3);
     doubt(2);
     damage(2);
@@ -79,9 +78,8 @@ static void test_wrong_rows_end_reads_until_each_finding_is_accepted(void **stat
     expect_reads(2, 200);
 }
 
-static void test_a_replica_with_the_doubts_of_its_primary_takes_reads(void **state)
+TEST(test_a_replica_with_the_doubts_of_its_primary_takes_reads)
 {
-    (void)state;
     begin(3);
     doubt(1);
     doubt(2);
@@ -91,9 +89,8 @@ static void test_a_replica_with_the_doubts_of_its_primary_takes_reads(void **sta
     expect_reads(2, 503);
 }
 
-static void test_wrong_rows_end_no_reads_while_a_member_cannot_tell_its_own(void **state)
+TEST(test_wrong_rows_end_no_reads_while_a_member_cannot_tell_its_own)
 {
-    (void)state;
     lab = lab_new(3);
     lab_node(lab, 3)->old_version = "0.7.0";
     lab_node(lab, 3)->old_level = CLUSTER_LEVEL_SAFE_DEFAULTS - 1;
@@ -107,11 +104,10 @@ static bool has_another_primary(const struct lab *any)
     return lab_primary(any) > 1;
 }
 
-static void test_a_replica_with_wrong_rows_takes_over_last(void **state)
+TEST(test_a_replica_with_wrong_rows_takes_over_last)
 {
     static void (*const faults[])(uint64_t) = {doubt, damage};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(faults); i++) {
         begin(3);
         faults[i](2);
@@ -125,9 +121,8 @@ static void test_a_replica_with_wrong_rows_takes_over_last(void **state)
     }
 }
 
-static void test_wrong_rows_prevent_no_failover(void **state)
+TEST(test_wrong_rows_prevent_no_failover)
 {
-    (void)state;
     begin(3);
     doubt(2);
     damage(3);
@@ -135,7 +130,7 @@ static void test_wrong_rows_prevent_no_failover(void **state)
     lab_until(lab, has_another_primary, 20000);
 }
 
-static void test_only_more_wal_in_a_failover_outweighs_wrong_rows(void **state)
+TEST(test_only_more_wal_in_a_failover_outweighs_wrong_rows)
 {
     const struct choose_candidate sound = {.node = 3, .position.lsn = 100, .replays_long = true};
     struct choose_input input = {
@@ -144,7 +139,6 @@ static void test_only_more_wal_in_a_failover_outweighs_wrong_rows(void **state)
         .candidates = {{.node = 2, .position.lsn = 100, .is_suspect = true, .priority = 9}, sound},
     };
 
-    (void)state;
     assert_true(choose_prefers(&input, &sound, 2));
     input.candidates[0].position.lsn++;
     assert_false(choose_prefers(&input, &sound, 2));
@@ -156,11 +150,10 @@ static void test_only_more_wal_in_a_failover_outweighs_wrong_rows(void **state)
     assert_true(choose_prefers(&input, &input.candidates[0], 3));
 }
 
-static void test_a_diverged_replica_takes_no_reads_even_if_it_lacks_no_wal(void **state)
+TEST(test_a_diverged_replica_takes_no_reads_even_if_it_lacks_no_wal)
 {
     struct lab_node *node;
 
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.use_pg_rewind = lab->dynamic.clone_diverged = false;
     lab_until(lab, lab_all_is_well, 20000);
@@ -179,9 +172,8 @@ static void test_a_diverged_replica_takes_no_reads_even_if_it_lacks_no_wal(void 
 
 /* --- Isolation. --- */
 
-static void test_an_isolated_replica_takes_reads_for_30_seconds(void **state)
+TEST(test_an_isolated_replica_takes_reads_for_30_seconds)
 {
-    (void)state;
     begin(3);
     lab_node(lab, 3)->cut = true;
     lab_run(lab, 29000);
@@ -205,18 +197,16 @@ static void test_an_isolated_replica_takes_reads_for_30_seconds(void **state)
     expect_reads(3, 200);
 }
 
-static void test_a_former_primary_in_the_same_minority_does_not_help(void **state)
+TEST(test_a_former_primary_in_the_same_minority_does_not_help)
 {
-    (void)state;
     begin(5);
     lab_node(lab, 1)->parted = lab_node(lab, 2)->parted = 1U << 3 | 1U << 4 | 1U << 5;
     lab_run(lab, 40000);
     expect_reads(2, 503);
 }
 
-static void test_a_majority_without_a_primary_is_not_isolated(void **state)
+TEST(test_a_majority_without_a_primary_is_not_isolated)
 {
-    (void)state;
     begin(3);
     lab_node(lab, 2)->ha->settings.nofailover = lab_node(lab, 3)->ha->settings.nofailover = true;
     lab_power_off(lab, 1);
@@ -225,18 +215,16 @@ static void test_a_majority_without_a_primary_is_not_isolated(void **state)
     expect_reads(2, 200);
 }
 
-static void test_a_replica_that_hears_only_its_primary_is_not_isolated(void **state)
+TEST(test_a_replica_that_hears_only_its_primary_is_not_isolated)
 {
-    (void)state;
     begin(5);
     lab_node(lab, 2)->parted = 1U << 3 | 1U << 4 | 1U << 5;
     lab_run(lab, 40000);
     expect_reads(2, 200);
 }
 
-static void test_a_replica_that_gets_only_wal_is_not_isolated(void **state)
+TEST(test_a_replica_that_gets_only_wal_is_not_isolated)
 {
-    (void)state;
     begin(3);
     lab->write_bytes = 100;
     lab_node(lab, 3)->misses_statuses = true;
@@ -249,9 +237,8 @@ static void test_a_replica_that_gets_only_wal_is_not_isolated(void **state)
 
 /* --- Delay. --- */
 
-static void test_a_delay_implies_noloadbalance_unless_the_tag_is_false(void **state)
+TEST(test_a_delay_implies_noloadbalance_unless_the_tag_is_false)
 {
-    (void)state;
     begin(3);
     lab_node(lab, 1)->pg.facts.has_apply_delay = lab_node(lab, 2)->pg.facts.has_apply_delay = true;
     lab_run(lab, 2000);
@@ -260,25 +247,4 @@ static void test_a_delay_implies_noloadbalance_unless_the_tag_is_false(void **st
     assert_int_equal(ask(1, "/read-only", NULL), 200);
     lab_node(lab, 2)->ha->settings.balances_if_delayed = true;
     expect_reads(2, 200);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_wrong_rows_end_reads_until_each_finding_is_accepted),
-        cmocka_unit_test(test_a_replica_with_the_doubts_of_its_primary_takes_reads),
-        cmocka_unit_test(test_wrong_rows_end_no_reads_while_a_member_cannot_tell_its_own),
-        cmocka_unit_test(test_a_replica_with_wrong_rows_takes_over_last),
-        cmocka_unit_test(test_wrong_rows_prevent_no_failover),
-        cmocka_unit_test(test_only_more_wal_in_a_failover_outweighs_wrong_rows),
-        cmocka_unit_test(test_a_diverged_replica_takes_no_reads_even_if_it_lacks_no_wal),
-        cmocka_unit_test(test_an_isolated_replica_takes_reads_for_30_seconds),
-        cmocka_unit_test(test_a_former_primary_in_the_same_minority_does_not_help),
-        cmocka_unit_test(test_a_majority_without_a_primary_is_not_isolated),
-        cmocka_unit_test(test_a_replica_that_hears_only_its_primary_is_not_isolated),
-        cmocka_unit_test(test_a_replica_that_gets_only_wal_is_not_isolated),
-        cmocka_unit_test(test_a_delay_implies_noloadbalance_unless_the_tag_is_false),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

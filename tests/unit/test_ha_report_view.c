@@ -13,14 +13,14 @@
 
 static struct lab *lab;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, TTL_MS);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static struct ha_health health(uint64_t id)
 {
@@ -51,9 +51,8 @@ static const char *why_not_alone(enum pg_data data)
 }
 
 /* The nodes that have data would give way to it when they come back. */
-static void test_a_cluster_can_only_go_on_with_a_node_that_has_data(void **state)
+TEST(test_a_cluster_can_only_go_on_with_a_node_that_has_data)
 {
-    (void)state;
     assert_null(why_not_alone(PG_DATA_VALID));
     assert_non_null(why_not_alone(PG_DATA_EMPTY));
     assert_non_null(why_not_alone(PG_DATA_PARTIAL)); /* A clone was broken off. */
@@ -63,12 +62,11 @@ static void test_a_cluster_can_only_go_on_with_a_node_that_has_data(void **state
 }
 
 /* Somebody has started the replica as a primary. It would never become one of ours. */
-static void test_a_cluster_does_not_go_on_with_foreign_wal(void **state)
+TEST(test_a_cluster_does_not_go_on_with_foreign_wal)
 {
     struct pg_facts facts = lab_node(lab, 2)->pg.facts;
     struct ha_era era;
 
-    (void)state;
     facts.record.forked = true;
     show_facts(2, &facts);
     assert_non_null(strstr(ha_plan_era(lab_node(lab, 2)->ha, false, &era), "pgbaton.record"));
@@ -76,11 +74,10 @@ static void test_a_cluster_does_not_go_on_with_foreign_wal(void **state)
 
 /* --- Health. --- */
 
-static void test_a_serving_primary_holds_the_lease_and_is_primary(void **state)
+TEST(test_a_serving_primary_holds_the_lease_and_is_primary)
 {
     const struct ha_health primary = health(1);
 
-    (void)state;
     assert_true(primary.lease);
     assert_true(primary.primary);
     assert_true(primary.running);
@@ -90,11 +87,10 @@ static void test_a_serving_primary_holds_the_lease_and_is_primary(void **state)
     assert_string_equal(primary.replication_state, "");
 }
 
-static void test_a_standby_streams_and_knows_where_the_primary_is(void **state)
+TEST(test_a_standby_streams_and_knows_where_the_primary_is)
 {
     const struct ha_health standby = health(2);
 
-    (void)state;
     assert_false(standby.lease);
     assert_false(standby.primary);
     assert_true(standby.running);
@@ -105,20 +101,18 @@ static void test_a_standby_streams_and_knows_where_the_primary_is(void **state)
     assert_true(standby.leader_lsn <= lab_node(lab, 1)->pg.lsn);
 }
 
-static void test_a_standby_that_lets_nobody_in_gets_no_clients(void **state)
+TEST(test_a_standby_that_lets_nobody_in_gets_no_clients)
 {
     struct pg_facts facts = lab_node(lab, 2)->pg.facts;
 
-    (void)state;
     facts.mute = true;
     show_facts(2, &facts);
     assert_false(health(2).running);
     assert_false(health(2).replica);
 }
 
-static void test_exactly_one_node_is_primary_at_any_time(void **state)
+TEST(test_exactly_one_node_is_primary_at_any_time)
 {
-    (void)state;
     lab_switchover(lab, 1, 1, 2, 7);
     for (uint32_t step = 0; step < 300; step++) {
         uint32_t count = 0;
@@ -132,12 +126,11 @@ static void test_exactly_one_node_is_primary_at_any_time(void **state)
     assert_true(health(2).primary);
 }
 
-static void test_each_condition_of_a_primary_is_needed(void **state)
+TEST(test_each_condition_of_a_primary_is_needed)
 {
     const struct pg_facts good = lab_node(lab, 1)->pg.facts;
     struct pg_facts bad[5];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
         bad[i] = good;
     }
@@ -147,7 +140,7 @@ static void test_each_condition_of_a_primary_is_needed(void **state)
     bad[3].in_recovery = true;
     bad[4].guard_fenced = good.start_epoch;
     for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
-        (void)set_up(state);
+        set_up();
         show_facts(1, &lab_node(lab, 1)->pg.facts);
         assert_true(health(1).primary);
         show_facts(1, &bad[i]);
@@ -155,12 +148,11 @@ static void test_each_condition_of_a_primary_is_needed(void **state)
     }
 }
 
-static void test_a_primary_is_none_once_its_lease_has_ended(void **state)
+TEST(test_a_primary_is_none_once_its_lease_has_ended)
 {
     struct lab_node *node = lab_node(lab, 1);
     struct ha_health later;
 
-    (void)state;
     ha_health(node->ha, node->pg.deadline_ms - 1, &later);
     assert_true(later.primary);
     ha_health(node->ha, node->pg.deadline_ms, &later);
@@ -168,9 +160,8 @@ static void test_a_primary_is_none_once_its_lease_has_ended(void **state)
     assert_false(later.primary);
 }
 
-static void test_a_primary_that_begins_to_stop_is_none_any_more(void **state)
+TEST(test_a_primary_that_begins_to_stop_is_none_any_more)
 {
-    (void)state;
     lab_switchover(lab, 1, 1, 2, 7);
     while (lab_node(lab, 1)->pg.action.kind != PG_ACTION_STOP) {
         lab_step(lab);
@@ -179,18 +170,16 @@ static void test_a_primary_that_begins_to_stop_is_none_any_more(void **state)
     assert_false(health(1).running);
 }
 
-static void test_a_node_that_hears_nobody_does_not_know_the_cluster(void **state)
+TEST(test_a_node_that_hears_nobody_does_not_know_the_cluster)
 {
-    (void)state;
     lab_node(lab, 3)->cut = true;
     lab_run(lab, 3 * TTL_MS);
     assert_false(health(3).cluster_known);
     assert_true(health(2).cluster_known);
 }
 
-static void test_without_a_serving_primary_the_cluster_is_unlocked(void **state)
+TEST(test_without_a_serving_primary_the_cluster_is_unlocked)
 {
-    (void)state;
     lab_power_off(lab, 1);
     lab_run(lab, TTL_MS);
     assert_true(health(2).unlocked);
@@ -198,11 +187,10 @@ static void test_without_a_serving_primary_the_cluster_is_unlocked(void **state)
 
 /* --- The view. --- */
 
-static void test_members_are_sorted_by_name_and_one_leads(void **state)
+TEST(test_members_are_sorted_by_name_and_one_leads)
 {
     static struct ha_view view;
 
-    (void)state;
     ha_view(lab_node(lab, 2)->ha, lab->now_ms, &view);
     assert_int_equal(view.member_count, 3);
     for (uint32_t i = 0; i < view.member_count; i++) {
@@ -224,11 +212,10 @@ static void test_members_are_sorted_by_name_and_one_leads(void **state)
     assert_string_equal(view.no_grant_reason, "");
 }
 
-static void test_a_member_that_fell_silent_is_known_and_not_fresh(void **state)
+TEST(test_a_member_that_fell_silent_is_known_and_not_fresh)
 {
     static struct ha_view view;
 
-    (void)state;
     lab_node(lab, 3)->cut = true;
     lab_run(lab, 2 * TTL_MS);
     ha_view(lab_node(lab, 2)->ha, lab->now_ms, &view);
@@ -237,11 +224,10 @@ static void test_a_member_that_fell_silent_is_known_and_not_fresh(void **state)
     assert_true(view.members[2].heard_ago_ms >= TTL_MS);
 }
 
-static void test_without_a_primary_the_lag_is_measured_from_the_last_one(void **state)
+TEST(test_without_a_primary_the_lag_is_measured_from_the_last_one)
 {
     uint64_t last_lsn;
 
-    (void)state;
     lab_node(lab, 3)->pg.stalled = true;
     lab->write_bytes = 20000;
     lab_run(lab, 10000);
@@ -260,12 +246,11 @@ static void test_without_a_primary_the_lag_is_measured_from_the_last_one(void **
 }
 
 /* People compare the nodes that are left after a power cut, when no PostgreSQL runs. */
-static void test_a_node_tells_where_its_wal_ends(void **state)
+TEST(test_a_node_tells_where_its_wal_ends)
 {
     static struct ha_view view;
     struct pg_facts facts = lab_node(lab, 2)->pg.facts;
 
-    (void)state;
     ha_view(lab_node(lab, 2)->ha, lab->now_ms, &view);
     assert_int_equal(view.wal_epoch, 1);
     assert_int_equal(view.wal_end, facts.position.lsn);
@@ -291,9 +276,8 @@ static void expect_reason(uint64_t id, const char *reason)
     assert_int_equal(view.problem[0] == '\0', reason[0] == '\0');
 }
 
-static void test_every_node_tells_why_nobody_is_primary_and_what_helps(void **state)
+TEST(test_every_node_tells_why_nobody_is_primary_and_what_helps)
 {
-    (void)state;
     for (uint64_t id = 2; id <= 3; id++) {
         expect_reason(id, "");
         lab_node(lab, id)->settings.nofailover = true;
@@ -322,11 +306,10 @@ static void test_every_node_tells_why_nobody_is_primary_and_what_helps(void **st
 }
 
 /* Two clusters that know nothing of each other may both have a primary, and each looks healthy. */
-static void test_a_listed_node_of_another_cluster_is_told(void **state)
+TEST(test_a_listed_node_of_another_cluster_is_told)
 {
     static struct ha_view view;
 
-    (void)state;
     lab->foreign_partner = "10.0.0.9:2222";
     lab_run(lab, TTL_MS);
     ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
@@ -335,9 +318,8 @@ static void test_a_listed_node_of_another_cluster_is_told(void **state)
 }
 
 /* All nodes are up, and it would not help to start any. */
-static void test_a_majority_that_has_lost_its_stores_is_told(void **state)
+TEST(test_a_majority_that_has_lost_its_stores_is_told)
 {
-    (void)state;
     lab_node(lab, 1)->lost_its_store = true;
     lab_power_off(lab, 1);
     lab_power_off(lab, 2);
@@ -353,9 +335,8 @@ static void test_a_majority_that_has_lost_its_stores_is_told(void **state)
            "node with the newest data");
 }
 
-static void test_the_node_that_is_nearest_to_being_chosen_comes_first(void **state)
+TEST(test_the_node_that_is_nearest_to_being_chosen_comes_first)
 {
-    (void)state;
     lab_node(lab, 3)->pg.stalled = true;
     lab->write_bytes = 20000;
     lab_run(lab, 10000);
@@ -371,7 +352,7 @@ static void test_the_node_that_is_nearest_to_being_chosen_comes_first(void **sta
         "maximum_lag_on_failover; \"n2\" is tagged nofailover; \"n1\" is not reachable");
 }
 
-static void test_while_the_primary_changes_the_sentence_says_how_far_it_is(void **state)
+TEST(test_while_the_primary_changes_the_sentence_says_how_far_it_is)
 {
     static const char *const steps[] = {
         "",
@@ -382,7 +363,6 @@ static void test_while_the_primary_changes_the_sentence_says_how_far_it_is(void 
     static struct ha_view view;
     size_t step = 0;
 
-    (void)state;
     lab_node(lab, 3)->settings.nofailover = true;
     lab_daemon_dies(lab, 3);
     lab_daemon_starts(lab, 3);
@@ -400,11 +380,10 @@ static void test_while_the_primary_changes_the_sentence_says_how_far_it_is(void 
     assert_int_equal(step + 1, ARRAY_SIZE(steps));
 }
 
-static void test_a_promotion_that_hangs_gets_advice(void **state)
+TEST(test_a_promotion_that_hangs_gets_advice)
 {
     static struct ha_view view;
 
-    (void)state;
     lab_node(lab, 2)->pg.promote_ms = lab_node(lab, 3)->pg.promote_ms = 100000;
     lab_power_off(lab, 1);
     lab_run(lab, 15000);
@@ -423,7 +402,7 @@ static const char *problem_of(const struct ha *ha, const struct ha_member_view *
 
 /* --- Why a member does not run as it should. --- */
 
-static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void **state)
+TEST(test_a_member_that_does_not_run_as_it_should_has_one_sentence)
 {
     static const struct ha_status good = {
         .data = PG_DATA_VALID,
@@ -466,7 +445,6 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
     const struct ha *ha = lab_node(lab, 2)->ha;
     struct ha_member_view late = {.known = true, .fresh = true, .status = good};
 
-    (void)state;
     late.status.streaming = false;
     assert_string_equal(problem_of(ha, &late), ""); /* The primary is new. */
     lab_run(lab, 6000);
@@ -514,12 +492,11 @@ static void test_a_member_that_does_not_run_as_it_should_has_one_sentence(void *
     }
 }
 
-static void test_a_disk_that_is_not_mounted_is_named_by_every_node(void **state)
+TEST(test_a_disk_that_is_not_mounted_is_named_by_every_node)
 {
     static struct ha_view view;
     struct pg_facts *facts = &lab_node(lab, 2)->pg.facts;
 
-    (void)state;
     lab_postgres_dies(lab, 2);
     facts->data = PG_DATA_BROKEN;
     text_copy_cut(
@@ -541,11 +518,10 @@ static void test_a_disk_that_is_not_mounted_is_named_by_every_node(void **state)
     assert_string_equal(view.members[1].problem, ""); /* It is being repaired. */
 }
 
-static void test_settings_that_fail_only_after_a_failover_are_told_before(void **state)
+TEST(test_settings_that_fail_only_after_a_failover_are_told_before)
 {
     static struct ha_view view;
 
-    (void)state;
     lab_node(lab, 1)->pg.facts.cannot_rewind = lab_node(lab, 2)->pg.facts.cannot_rewind = true;
     text_copy_cut(lab_node(lab, 3)->pg.facts.vain_restore, PG_NAME_SIZE, "own.conf:7");
     lab_run(lab, 1500);
@@ -560,7 +536,7 @@ static void test_settings_that_fail_only_after_a_failover_are_told_before(void *
     assert_non_null(strstr(view.members[2].problem, "own.conf:7: restore_command has no effect"));
 }
 
-static void test_settings_that_were_not_reloaded_are_told(void **state)
+TEST(test_settings_that_were_not_reloaded_are_told)
 {
     static const char fault[] =
         "/etc/pgbaton/conf.d/10-the-settings-of-this-node.yaml:9: "
@@ -569,7 +545,6 @@ static void test_settings_that_were_not_reloaded_are_told(void **state)
     static struct ha_view view;
     struct ha *ha = lab_node(lab, 2)->ha;
 
-    (void)state;
     text_copy_cut(ha->settings.fault, sizeof ha->settings.fault, fault);
     lab_run(lab, 1500);
     ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
@@ -577,12 +552,11 @@ static void test_settings_that_were_not_reloaded_are_told(void **state)
     assert_true(text_ends_with(view.members[1].problem, fault));
 }
 
-static void test_a_line_break_in_a_name_adds_no_line(void **state)
+TEST(test_a_line_break_in_a_name_adds_no_line)
 {
     struct ha_member_view member = {
         .id = 2, .known = true, .fresh = true, .status = *ha_known_status(lab_node(lab, 1)->ha, 2)};
 
-    (void)state;
     findings_add(
         &member.status.findings, FINDING_SYNC_NAMES_UNWRITTEN,
         "a long query of a\nn3: b holds it up");
@@ -590,24 +564,22 @@ static void test_a_line_break_in_a_name_adds_no_line(void **state)
         problem_of(lab_node(lab, 1)->ha, &member), "a long query of a n3: b holds it up");
 }
 
-static void test_a_failure_that_is_over_is_not_told_any_more(void **state)
+TEST(test_a_failure_that_is_over_is_not_told_any_more)
 {
     struct ha *ha = lab_node(lab, 2)->ha;
 
-    (void)state;
     text_copy_cut(ha->why_failed, sizeof ha->why_failed, "no space left");
     lab_run(lab, 1000);
     assert_string_equal(ha->why_failed, "");
 }
 
 /* Another node takes over only after primary_probe_timeout. */
-static void test_why_a_primary_cannot_serve_is_told_at_once(void **state)
+TEST(test_why_a_primary_cannot_serve_is_told_at_once)
 {
     static const char why[] = "\"base\" is gone from its data directory";
     static struct ha_view view;
     struct pg_facts *facts = &lab_node(lab, 1)->pg.facts;
 
-    (void)state;
     facts->unfit = PG_UNFIT_BROKEN;
     facts->unfit_since_ms = lab->now_ms;
     text_copy_cut(facts->why_unfit, sizeof facts->why_unfit, why);
@@ -616,11 +588,10 @@ static void test_why_a_primary_cannot_serve_is_told_at_once(void **state)
     assert_string_equal(view.members[0].problem, why);
 }
 
-static void test_members_that_a_switchover_may_go_to_are_marked(void **state)
+TEST(test_members_that_a_switchover_may_go_to_are_marked)
 {
     static struct ha_view view;
 
-    (void)state;
     lab_node(lab, 2)->pg.stalled = true; /* It may catch up in time. */
     lab->write_bytes = 20000;
     lab_run(lab, 10000);
@@ -637,16 +608,15 @@ static void test_members_that_a_switchover_may_go_to_are_marked(void **state)
 
 /* --- Names that programs read. --- */
 
-static void test_only_a_standby_with_an_archive_recovers_from_it(void **state)
+TEST(test_only_a_standby_with_an_archive_recovers_from_it)
 {
-    (void)state;
     assert_string_equal(ha_replication_state(true, false), "streaming");
     assert_string_equal(ha_replication_state(true, true), "streaming");
     assert_string_equal(ha_replication_state(false, true), "in archive recovery");
     assert_string_equal(ha_replication_state(false, false), "");
 }
 
-static void test_states_and_roles_have_their_known_names(void **state)
+TEST(test_states_and_roles_have_their_known_names)
 {
     static const struct {
         enum ha_member_state state;
@@ -678,7 +648,6 @@ static void test_states_and_roles_have_their_known_names(void **state)
         [HA_ROLE_STANDBY_LEADER] = "standby_leader",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
         assert_string_equal(ha_state_name(states[i].state), states[i].name);
     }
@@ -687,55 +656,12 @@ static void test_states_and_roles_have_their_known_names(void **state)
     }
 }
 
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-static void test_a_setting_that_two_new_nodes_share_is_told(void **state)
+TEST(test_a_setting_that_two_new_nodes_share_is_told)
 {
     static struct ha_view view;
 
-    (void)state;
     lab->shared_setting = "name";
     lab_run(lab, TTL_MS);
     ha_view(lab_node(lab, 1)->ha, lab->now_ms, &view);
     assert_non_null(strstr(view.problem, "two nodes have the same name: change that setting"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_serving_primary_holds_the_lease_and_is_primary),
-        TEST(test_a_standby_streams_and_knows_where_the_primary_is),
-        TEST(test_a_standby_that_lets_nobody_in_gets_no_clients),
-        TEST(test_exactly_one_node_is_primary_at_any_time),
-        TEST(test_each_condition_of_a_primary_is_needed),
-        TEST(test_a_primary_is_none_once_its_lease_has_ended),
-        TEST(test_a_primary_that_begins_to_stop_is_none_any_more),
-        TEST(test_a_node_that_hears_nobody_does_not_know_the_cluster),
-        TEST(test_without_a_serving_primary_the_cluster_is_unlocked),
-        TEST(test_members_are_sorted_by_name_and_one_leads),
-        TEST(test_a_member_that_fell_silent_is_known_and_not_fresh),
-        TEST(test_without_a_primary_the_lag_is_measured_from_the_last_one),
-        TEST(test_while_the_primary_changes_the_sentence_says_how_far_it_is),
-        TEST(test_a_promotion_that_hangs_gets_advice),
-        TEST(test_a_member_that_does_not_run_as_it_should_has_one_sentence),
-        TEST(test_a_disk_that_is_not_mounted_is_named_by_every_node),
-        TEST(test_settings_that_fail_only_after_a_failover_are_told_before),
-        TEST(test_settings_that_were_not_reloaded_are_told),
-        TEST(test_a_line_break_in_a_name_adds_no_line),
-        TEST(test_a_failure_that_is_over_is_not_told_any_more),
-        TEST(test_why_a_primary_cannot_serve_is_told_at_once),
-        TEST(test_members_that_a_switchover_may_go_to_are_marked),
-        TEST(test_only_a_standby_with_an_archive_recovers_from_it),
-        TEST(test_every_node_tells_why_nobody_is_primary_and_what_helps),
-        TEST(test_a_majority_that_has_lost_its_stores_is_told),
-        TEST(test_a_listed_node_of_another_cluster_is_told),
-        TEST(test_a_setting_that_two_new_nodes_share_is_told),
-        TEST(test_a_cluster_can_only_go_on_with_a_node_that_has_data),
-        TEST(test_a_cluster_does_not_go_on_with_foreign_wal),
-        TEST(test_a_node_tells_where_its_wal_ends),
-        TEST(test_the_node_that_is_nearest_to_being_chosen_comes_first),
-        TEST(test_states_and_roles_have_their_known_names),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

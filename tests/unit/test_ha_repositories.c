@@ -25,16 +25,16 @@ static void define(uint64_t node, uint32_t count)
     lab_run(lab, 5000);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     for (uint64_t node = 1; node <= 3; node++) {
         define(node, 2);
     }
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static uint32_t check(enum cluster_request_kind kind, const char *to)
 {
@@ -54,9 +54,8 @@ static struct pg_slots heard_by(uint64_t node)
     return slots;
 }
 
-static void test_only_a_switchover_to_a_node_that_lacks_one_is_refused(void **state)
+TEST(test_only_a_switchover_to_a_node_that_lacks_one_is_refused)
 {
-    (void)state;
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL), 0);
     assert_int_equal(request.to, 0);
     define(2, 1);
@@ -68,18 +67,16 @@ static void test_only_a_switchover_to_a_node_that_lacks_one_is_refused(void **st
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL), 412);
 }
 
-static void test_a_node_that_has_not_looked_yet_or_has_more_is_not_refused(void **state)
+TEST(test_a_node_that_has_not_looked_yet_or_has_more_is_not_refused)
 {
-    (void)state;
     define(2, 0);
     define(3, 3);
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n2"), 0);
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n3"), 0);
 }
 
-static void test_a_repository_counts_until_the_last_other_member_has_retired_it(void **state)
+TEST(test_a_repository_counts_until_the_last_other_member_has_retired_it)
 {
-    (void)state;
     define(1, 3);
     assert_int_equal(heard_by(2).repositories, REPO2 | REPO3);
     define(1, 1);
@@ -89,17 +86,4 @@ static void test_a_repository_counts_until_the_last_other_member_has_retired_it(
     assert_true(heard_by(2).knows_repositories);
     define(3, 0);
     assert_false(heard_by(2).knows_repositories);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_only_a_switchover_to_a_node_that_lacks_one_is_refused),
-        TEST(test_a_node_that_has_not_looked_yet_or_has_more_is_not_refused),
-        TEST(test_a_repository_counts_until_the_last_other_member_has_retired_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

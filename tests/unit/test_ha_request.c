@@ -14,14 +14,14 @@
 
 static struct lab *lab;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, TTL_MS);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 /* --- Requests at the door. --- */
 
@@ -39,7 +39,7 @@ static uint32_t check(
     return code;
 }
 
-static void test_requests_that_make_no_sense_are_turned_away(void **state)
+TEST(test_requests_that_make_no_sense_are_turned_away)
 {
     static const struct {
         enum cluster_request_kind kind;
@@ -73,7 +73,6 @@ static void test_requests_that_make_no_sense_are_turned_away(void **state)
         {CLUSTER_REQUEST_FAILOVER,   NULL,     "n3",     false, 0,   ""                           },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(
             check(
@@ -83,9 +82,8 @@ static void test_requests_that_make_no_sense_are_turned_away(void **state)
     }
 }
 
-static void test_a_switchover_in_the_past_is_turned_away(void **state)
+TEST(test_a_switchover_in_the_past_is_turned_away)
 {
-    (void)state;
     assert_int_equal(
         check(
             CLUSTER_REQUEST_SWITCHOVER, "n1", "n2", lab->now_ms,
@@ -93,12 +91,11 @@ static void test_a_switchover_in_the_past_is_turned_away(void **state)
         422);
 }
 
-static void test_a_request_names_whom_it_found(void **state)
+TEST(test_a_request_names_whom_it_found)
 {
     struct cluster_request request;
     char text[CLUSTER_REASON_SIZE];
 
-    (void)state;
     assert_int_equal(
         ha_check_request(
             lab_node(lab, 3)->ha, CLUSTER_REQUEST_SWITCHOVER, "n1", "n2", NULL,
@@ -110,11 +107,10 @@ static void test_a_request_names_whom_it_found(void **state)
     assert_int_equal(request.scheduled_wall_ms, lab->now_ms + HOUR_MS);
 }
 
-static void test_a_paused_cluster_schedules_nothing_and_wants_a_name(void **state)
+TEST(test_a_paused_cluster_schedules_nothing_and_wants_a_name)
 {
     struct lab_node *node = lab_node(lab, 1);
 
-    (void)state;
     lab->dynamic.pause = true;
     ha_step(
         node->ha,
@@ -253,13 +249,13 @@ static void check_end(uint64_t id, const char *reason)
     assert_int_equal(lab_cluster(lab)->epoch, 1); /* PostgreSQL was not stopped for it. */
 }
 
-static void test_what_keeps_a_node_from_taking_over_is_the_same_now_and_later(void **state)
+TEST(test_what_keeps_a_node_from_taking_over_is_the_same_now_and_later)
 {
     for (size_t i = 0; i < ARRAY_SIZE(obstacles); i++) {
         const struct obstacle *obstacle = &obstacles[i];
         uint64_t hour_ms;
 
-        (void)set_up(state);
+        set_up();
         hour_ms = lab->now_ms + 30000;
         ask_switchover(7, 3, hour_ms); /* While nothing speaks against it. */
         lab_run(lab, 1000);
@@ -277,17 +273,15 @@ static void test_what_keeps_a_node_from_taking_over_is_the_same_now_and_later(vo
     }
 }
 
-static void test_a_candidate_that_is_removed_before_the_hour_ends_the_switchover(void **state)
+TEST(test_a_candidate_that_is_removed_before_the_hour_ends_the_switchover)
 {
-    (void)state;
     ask_switchover(7, 99, lab->now_ms + 5000); /* No member has this id any more. */
     lab_run(lab, 5500);
     check_end(7, "the candidate is not a member of the cluster");
 }
 
-static void test_a_switchover_without_a_candidate_needs_somebody_who_may(void **state)
+TEST(test_a_switchover_without_a_candidate_needs_somebody_who_may)
 {
-    (void)state;
     tag();
     lab_run(lab, TTL_MS);
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n1", NULL, 0, ""), 0); /* n2 could. */
@@ -304,7 +298,7 @@ static void test_a_switchover_without_a_candidate_needs_somebody_who_may(void **
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n1", NULL, lab->now_ms + HOUR_MS, ""), 0);
 }
 
-static void test_a_switchover_without_replicas_is_refused_in_the_words_of_patroni(void **state)
+TEST(test_a_switchover_without_replicas_is_refused_in_the_words_of_patroni)
 {
     static const struct {
         enum ha_sync_mode mode;
@@ -315,7 +309,6 @@ static void test_a_switchover_without_replicas_is_refused_in_the_words_of_patron
         {HA_SYNC_ON,     "can not find sync_standby"                  },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char wanted[256];
 
@@ -331,12 +324,11 @@ static void test_a_switchover_without_replicas_is_refused_in_the_words_of_patron
     }
 }
 
-static void test_no_reason_against_a_member_ends_in_the_middle(void **state)
+TEST(test_no_reason_against_a_member_ends_in_the_middle)
 {
     const struct cluster_request request = {.kind = CLUSTER_REQUEST_SWITCHOVER, .from = 1};
     char why[48];
 
-    (void)state;
     lab = lab_new(5);
     lab_until(lab, lab_all_is_well, 10000);
     for (uint64_t id = 2; id <= 5; id++) {
@@ -370,9 +362,8 @@ static void ask_failover(uint64_t at, uint64_t to)
 }
 
 /* A failover names a node, and that is the operator's word. */
-static void test_a_failover_makes_a_node_primary_that_is_tagged_nofailover(void **state)
+TEST(test_a_failover_makes_a_node_primary_that_is_tagged_nofailover)
 {
-    (void)state;
     tag();
     lab_run(lab, 2 * TTL_MS);
     assert_int_equal(check(CLUSTER_REQUEST_FAILOVER, NULL, "n3", 0, ""), 0);
@@ -381,12 +372,11 @@ static void test_a_failover_makes_a_node_primary_that_is_tagged_nofailover(void 
     assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 1); /* And nothing is lost by it. */
 }
 
-static void test_a_failover_without_a_primary_goes_to_a_node_that_is_tagged(void **state)
+TEST(test_a_failover_without_a_primary_goes_to_a_node_that_is_tagged)
 {
     struct cluster_request request;
     char text[CLUSTER_REASON_SIZE];
 
-    (void)state;
     lab_node(lab, 2)->settings.nofailover = true;
     restart_daemon(2);
     tag();
@@ -404,9 +394,8 @@ static void test_a_failover_without_a_primary_goes_to_a_node_that_is_tagged(void
 }
 
 /* It is tried again, but not for ever, and whoever has asked gets the reason. */
-static void test_a_switchover_that_the_primary_cannot_prepare_ends_with_its_reason(void **state)
+TEST(test_a_switchover_that_the_primary_cannot_prepare_ends_with_its_reason)
 {
-    (void)state;
     lab_node(lab, 1)->pg.fails_to_prepare = true;
     ask_switchover(7, 2, 0);
     lab_run(lab, 30000);
@@ -414,9 +403,8 @@ static void test_a_switchover_that_the_primary_cannot_prepare_ends_with_its_reas
 }
 
 /* All were down at its hour: nobody expects it the next morning. */
-static void test_a_switchover_whose_hour_was_missed_is_dropped(void **state)
+TEST(test_a_switchover_whose_hour_was_missed_is_dropped)
 {
-    (void)state;
     ask_switchover(7, 3, lab->now_ms + 5000);
     lab_run(lab, 1000);
     for (uint64_t id = 1; id <= 3; id++) {
@@ -458,9 +446,8 @@ static void shut_down_and_boot(void)
     lab_run(lab, 25000);
 }
 
-static void test_a_switchover_that_a_shutdown_interrupted_does_not_run_after_the_boot(void **state)
+TEST(test_a_switchover_that_a_shutdown_interrupted_does_not_run_after_the_boot)
 {
-    (void)state;
     begin_long_switchover(0);
     shut_down_and_boot();
     assert_int_equal(lab_primary(lab), 1);
@@ -468,9 +455,8 @@ static void test_a_switchover_that_a_shutdown_interrupted_does_not_run_after_the
     expect_part(cluster_outcome(lab_cluster(lab), 7)->text, "the primary was interrupted");
 }
 
-static void test_a_switchover_that_is_scheduled_outlasts_a_shutdown(void **state)
+TEST(test_a_switchover_that_is_scheduled_outlasts_a_shutdown)
 {
-    (void)state;
     ask_switchover(7, 3, lab->now_ms + 40000);
     lab_run(lab, 1000);
     shut_down_and_boot();
@@ -478,9 +464,8 @@ static void test_a_switchover_that_is_scheduled_outlasts_a_shutdown(void **state
     lab_until(lab, third_node_serves, 15000);
 }
 
-static void test_a_switchover_ends_with_a_candidate_that_is_lost(void **state)
+TEST(test_a_switchover_ends_with_a_candidate_that_is_lost)
 {
-    (void)state;
     begin_long_switchover(3);
     lab_power_off(lab, 3);
     lab_run(lab, 2 * TTL_MS);
@@ -489,9 +474,8 @@ static void test_a_switchover_ends_with_a_candidate_that_is_lost(void **state)
     check_end(7, "\"n3\" is not reachable");
 }
 
-static void test_a_switchover_ends_with_a_candidate_that_is_stopped(void **state)
+TEST(test_a_switchover_ends_with_a_candidate_that_is_stopped)
 {
-    (void)state;
     begin_long_switchover(3);
     (void)lab_stop(lab, "3");
     lab_run(lab, 200);
@@ -515,48 +499,17 @@ static void lose_the_prepared_node(void)
     lab_run(lab, 1500);
 }
 
-static void test_a_switchover_that_loses_its_prepared_node_goes_to_another_one(void **state)
+TEST(test_a_switchover_that_loses_its_prepared_node_goes_to_another_one)
 {
-    (void)state;
     lose_the_prepared_node();
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_a_switchover_that_loses_its_prepared_node_loses_no_logical_slot(void **state)
+TEST(test_a_switchover_that_loses_its_prepared_node_loses_no_logical_slot)
 {
-    (void)state;
     lose_copies();
     lose_the_prepared_node();
     assert_int_equal(lab_primary(lab), 1);
     assert_int_equal(cluster_outcome(lab_cluster(lab), 7)->code, 503);
     expect_part(cluster_outcome(lab_cluster(lab), 7)->text, "copy of a logical slot");
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_requests_that_make_no_sense_are_turned_away),
-        TEST(test_a_switchover_in_the_past_is_turned_away),
-        TEST(test_a_request_names_whom_it_found),
-        TEST(test_a_paused_cluster_schedules_nothing_and_wants_a_name),
-        TEST(test_what_keeps_a_node_from_taking_over_is_the_same_now_and_later),
-        TEST(test_a_candidate_that_is_removed_before_the_hour_ends_the_switchover),
-        TEST(test_a_switchover_without_a_candidate_needs_somebody_who_may),
-        TEST(test_a_switchover_without_replicas_is_refused_in_the_words_of_patroni),
-        TEST(test_no_reason_against_a_member_ends_in_the_middle),
-        TEST(test_a_failover_makes_a_node_primary_that_is_tagged_nofailover),
-        TEST(test_a_failover_without_a_primary_goes_to_a_node_that_is_tagged),
-        TEST(test_a_switchover_that_the_primary_cannot_prepare_ends_with_its_reason),
-        TEST(test_a_switchover_whose_hour_was_missed_is_dropped),
-        TEST(test_a_switchover_that_a_shutdown_interrupted_does_not_run_after_the_boot),
-        TEST(test_a_switchover_that_is_scheduled_outlasts_a_shutdown),
-        TEST(test_a_switchover_ends_with_a_candidate_that_is_lost),
-        TEST(test_a_switchover_ends_with_a_candidate_that_is_stopped),
-        TEST(test_a_switchover_that_loses_its_prepared_node_goes_to_another_one),
-        TEST(test_a_switchover_that_loses_its_prepared_node_loses_no_logical_slot),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,14 +11,14 @@
 static struct lab *lab;
 static struct cluster_request request;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     lab_run(lab, 2000);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static void make_different(uint64_t node)
 {
@@ -40,16 +40,14 @@ static uint32_t check(enum cluster_request_kind kind, const char *to, uint64_t s
     return code;
 }
 
-static void test_among_equal_nodes_the_choice_stays_open(void **state)
+TEST(test_among_equal_nodes_the_choice_stays_open)
 {
-    (void)state;
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL, 0), 0);
     assert_int_equal(request.to, 0);
 }
 
-static void test_only_a_switchover_to_that_node_is_refused(void **state)
+TEST(test_only_a_switchover_to_that_node_is_refused)
 {
-    (void)state;
     make_different(2);
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n2", 0), 412);
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, "n2", lab->now_ms + HOUR_MS), 412);
@@ -57,9 +55,8 @@ static void test_only_a_switchover_to_that_node_is_refused(void **state)
     assert_int_equal(check(CLUSTER_REQUEST_FAILOVER, "n2", 0), 0);
 }
 
-static void test_without_a_candidate_the_other_node_is_taken(void **state)
+TEST(test_without_a_candidate_the_other_node_is_taken)
 {
-    (void)state;
     make_different(2);
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL, 0), 0);
     assert_int_equal(request.to, 3);
@@ -67,27 +64,12 @@ static void test_without_a_candidate_the_other_node_is_taken(void **state)
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL, 0), 412);
 }
 
-static void test_a_node_that_is_off_serves_only_a_later_switchover(void **state)
+TEST(test_a_node_that_is_off_serves_only_a_later_switchover)
 {
-    (void)state;
     make_different(2);
     lab_power_off(lab, 3);
     lab_run(lab, 10000);
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL, 0), 412);
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL, lab->now_ms + HOUR_MS), 0);
     assert_int_equal(request.to, 3);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_among_equal_nodes_the_choice_stays_open),
-        TEST(test_only_a_switchover_to_that_node_is_refused),
-        TEST(test_without_a_candidate_the_other_node_is_taken),
-        TEST(test_a_node_that_is_off_serves_only_a_later_switchover),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,11 +13,10 @@
 static struct choose_input input;
 
 /* Three nodes that all could: A was primary, at epoch 5, lsn 1000. */
-static int set_up(void **state)
+static void set_up(void)
 {
     const uint64_t nodes[] = {A, B, C};
 
-    (void)state;
     input = (struct choose_input){
         .moment = CHOOSE_REVOKED,
         .count = 3,
@@ -41,8 +40,9 @@ static int set_up(void **state)
             .priority = 1,
         };
     }
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static struct choose_candidate *candidate(uint64_t node)
 {
@@ -55,17 +55,15 @@ static struct choose_candidate *candidate(uint64_t node)
     return NULL;
 }
 
-static void test_among_equals_the_old_primary_comes_last(void **state)
+TEST(test_among_equals_the_old_primary_comes_last)
 {
-    (void)state;
     assert_int_equal(choose_primary(&input), B);
     candidate(A)->priority = 100;
     assert_int_equal(choose_primary(&input), B);
 }
 
-static void test_more_wal_goes_before_priority(void **state)
+TEST(test_more_wal_goes_before_priority)
 {
-    (void)state;
     candidate(B)->priority = 100;
     candidate(C)->position.lsn = 1001;
     assert_int_equal(choose_primary(&input), C);
@@ -73,9 +71,8 @@ static void test_more_wal_goes_before_priority(void **state)
     assert_int_equal(choose_primary(&input), A);
 }
 
-static void test_a_node_that_failed_lately_comes_after_those_that_did_not(void **state)
+TEST(test_a_node_that_failed_lately_comes_after_those_that_did_not)
 {
-    (void)state;
     candidate(B)->failed = true;
     candidate(B)->position.lsn = 1001;
     assert_int_equal(choose_primary(&input), C);
@@ -85,9 +82,8 @@ static void test_a_node_that_failed_lately_comes_after_those_that_did_not(void *
     assert_int_equal(choose_primary(&input), B); /* And there is nobody else. */
 }
 
-static void test_priority_decides_between_equal_standbys(void **state)
+TEST(test_priority_decides_between_equal_standbys)
 {
-    (void)state;
     candidate(C)->priority = 2;
     assert_int_equal(choose_primary(&input), C);
     candidate(B)->priority = 3;
@@ -95,9 +91,8 @@ static void test_priority_decides_between_equal_standbys(void **state)
 }
 
 /* Rule 9: the longer branch of an isolated promotion does not win by its length. */
-static void test_a_newer_marker_goes_before_more_wal_and_a_higher_timeline(void **state)
+TEST(test_a_newer_marker_goes_before_more_wal_and_a_higher_timeline)
 {
-    (void)state;
     candidate(C)->marker_epoch = 4;
     candidate(C)->position = (struct pg_position){.timeline = 9, .lsn = 999999};
     input.maximum_lag_bytes = UINT64_MAX;
@@ -105,9 +100,8 @@ static void test_a_newer_marker_goes_before_more_wal_and_a_higher_timeline(void 
     assert_int_equal(candidate(C)->why_not, CHOOSE_ELIGIBLE);
 }
 
-static void test_of_equal_standbys_one_that_need_not_replay_much_goes_first(void **state)
+TEST(test_of_equal_standbys_one_that_need_not_replay_much_goes_first)
 {
-    (void)state;
     candidate(B)->priority = 100;
     candidate(B)->replays_long = true;
     assert_int_equal(choose_primary(&input), C);
@@ -115,9 +109,8 @@ static void test_of_equal_standbys_one_that_need_not_replay_much_goes_first(void
     assert_int_equal(choose_primary(&input), B);
 }
 
-static void test_a_node_that_lacks_too_much_is_left_out(void **state)
+TEST(test_a_node_that_lacks_too_much_is_left_out)
 {
-    (void)state;
     candidate(A)->pledged = false;
     candidate(B)->position.lsn = 900;
     candidate(C)->position.lsn = 899;
@@ -128,9 +121,8 @@ static void test_a_node_that_lacks_too_much_is_left_out(void **state)
     assert_int_equal(candidate(B)->why_not, CHOOSE_TOO_FAR_BEHIND);
 }
 
-static void test_lag_is_counted_from_the_newest_position_known(void **state)
+TEST(test_lag_is_counted_from_the_newest_position_known)
 {
-    (void)state;
     candidate(B)->position.lsn = 400;
     assert_int_equal(choose_lag(&input, candidate(B)), 600);
     candidate(B)->position.lsn = 1400;
@@ -144,9 +136,8 @@ static void test_lag_is_counted_from_the_newest_position_known(void **state)
     assert_int_equal(choose_lag(&input, candidate(B)), 0);
 }
 
-static void test_what_lies_past_the_place_where_the_lines_part_counts_for_nothing(void **state)
+TEST(test_what_lies_past_the_place_where_the_lines_part_counts_for_nothing)
 {
-    (void)state;
     candidate(B)->position.lsn = 1400;
     candidate(B)->shared_lsn = 300;
     candidate(B)->marker_epoch = 4;
@@ -158,9 +149,8 @@ static void test_what_lies_past_the_place_where_the_lines_part_counts_for_nothin
     assert_int_equal(choose_lag(&input, candidate(B)), 800);
 }
 
-static void test_what_was_asked_for_wins_whatever_it_lacks(void **state)
+TEST(test_what_was_asked_for_wins_whatever_it_lacks)
 {
-    (void)state;
     input.named = C;
     candidate(C)->position.lsn = 1;
     assert_int_equal(choose_primary(&input), C);
@@ -170,9 +160,8 @@ static void test_what_was_asked_for_wins_whatever_it_lacks(void **state)
     assert_int_equal(choose_primary(&input), A);
 }
 
-static void test_what_was_asked_for_and_cannot_is_passed_over(void **state)
+TEST(test_what_was_asked_for_and_cannot_is_passed_over)
 {
-    (void)state;
     input.named = C;
     candidate(C)->has_data = false;
     assert_int_equal(choose_primary(&input), B);
@@ -204,7 +193,7 @@ static void expect(size_t offset, bool value, struct verdicts verdicts)
     for (size_t moment = CHOOSE_SERVING; moment <= CHOOSE_REVOKED; moment++) {
         const enum choose_why_not why_not = verdicts.why_not[moment];
 
-        (void)set_up(NULL);
+        set_up();
         input.moment = (enum choose_moment)moment;
         *(bool *)((char *)candidate(B) + offset) = value;
         assert_int_equal(choose_judge(&input, candidate(B)), why_not);
@@ -223,9 +212,8 @@ static void expect(size_t offset, bool value, struct verdicts verdicts)
 #define EXPECT(field, value, verdicts) \
     expect(offsetof(struct choose_candidate, field), value, verdicts)
 
-static void test_each_reason_leaves_a_node_out(void **state)
+TEST(test_each_reason_leaves_a_node_out)
 {
-    (void)state;
     EXPECT(member, false, whenever(CHOOSE_NO_MEMBER));
     EXPECT(witness, true, whenever(CHOOSE_WITNESS));
     EXPECT(heard, false, whenever(CHOOSE_UNREACHABLE));
@@ -246,7 +234,7 @@ static void test_each_reason_leaves_a_node_out(void **state)
 static void expect_at(uint64_t marker_epoch, uint64_t lsn, struct verdicts verdicts)
 {
     for (size_t moment = CHOOSE_SERVING; moment <= CHOOSE_REVOKED; moment++) {
-        (void)set_up(NULL);
+        set_up();
         input.moment = (enum choose_moment)moment;
         input.clean_end = moment == CHOOSE_STOPPED;
         candidate(B)->marker_epoch = marker_epoch;
@@ -255,9 +243,8 @@ static void expect_at(uint64_t marker_epoch, uint64_t lsn, struct verdicts verdi
     }
 }
 
-static void test_what_a_successor_must_have_depends_on_what_the_primary_does(void **state)
+TEST(test_what_a_successor_must_have_depends_on_what_the_primary_does)
 {
-    (void)state;
     expect_at(5, 1000, whenever(CHOOSE_ELIGIBLE));
     expect_at(5, 999, by_moment(CHOOSE_ELIGIBLE, CHOOSE_INCOMPLETE, CHOOSE_ELIGIBLE));
     expect_at(5, 899, by_moment(CHOOSE_TOO_FAR_BEHIND, CHOOSE_INCOMPLETE, CHOOSE_TOO_FAR_BEHIND));
@@ -268,9 +255,8 @@ static void test_what_a_successor_must_have_depends_on_what_the_primary_does(voi
     expect_at(5, 9193, by_moment(CHOOSE_ELIGIBLE, CHOOSE_OTHER_LINE, CHOOSE_ELIGIBLE));
 }
 
-static void test_every_reason_has_a_text_of_its_own(void **state)
+TEST(test_every_reason_has_a_text_of_its_own)
 {
-    (void)state;
     for (uint32_t i = 0; i < CHOOSE_WHY_NOTS; i++) {
         assert_true(choose_why_not_text((enum choose_why_not)i)[0] != '\0');
         for (uint32_t j = 0; j < i; j++) {
@@ -281,25 +267,22 @@ static void test_every_reason_has_a_text_of_its_own(void **state)
     }
 }
 
-static void test_an_old_primary_tagged_nofailover_may_go_on(void **state)
+TEST(test_an_old_primary_tagged_nofailover_may_go_on)
 {
-    (void)state;
     for (uint32_t i = 0; i < input.count; i++) {
         input.candidates[i].nofailover = true;
     }
     assert_int_equal(choose_primary(&input), A);
 }
 
-static void test_nobody_is_chosen_of_nobody(void **state)
+TEST(test_nobody_is_chosen_of_nobody)
 {
-    (void)state;
     input.count = 0;
     assert_int_equal(choose_primary(&input), 0);
 }
 
-static void test_the_order_of_the_candidates_does_not_matter(void **state)
+TEST(test_the_order_of_the_candidates_does_not_matter)
 {
-    (void)state;
     candidate(C)->priority = 2;
     for (uint32_t i = 0; i < input.count; i++) {
         const struct choose_candidate first = input.candidates[0];
@@ -311,15 +294,12 @@ static void test_the_order_of_the_candidates_does_not_matter(void **state)
     }
 }
 
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
 /* The page that an operator reads while no node is primary. */
-static void test_every_reason_is_in_the_documentation(void **state)
+TEST_WITH(test_every_reason_is_in_the_documentation, NULL, NULL)
 {
     static char page[200000];
     FILE *file = fopen("docs/troubleshooting.md", "r");
 
-    (void)state;
     assert_non_null(file);
     assert_in_range(fread(page, 1, sizeof page - 1, file), 1, sizeof page - 2);
     assert_int_equal(fclose(file), 0);
@@ -332,30 +312,4 @@ static void test_every_reason_is_in_the_documentation(void **state)
             fail_msg("docs/troubleshooting.md does not have the row \"%s\"", row + 1);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_among_equals_the_old_primary_comes_last),
-        TEST(test_more_wal_goes_before_priority),
-        TEST(test_a_node_that_failed_lately_comes_after_those_that_did_not),
-        TEST(test_priority_decides_between_equal_standbys),
-        TEST(test_of_equal_standbys_one_that_need_not_replay_much_goes_first),
-        TEST(test_a_newer_marker_goes_before_more_wal_and_a_higher_timeline),
-        TEST(test_a_node_that_lacks_too_much_is_left_out),
-        TEST(test_lag_is_counted_from_the_newest_position_known),
-        TEST(test_what_lies_past_the_place_where_the_lines_part_counts_for_nothing),
-        TEST(test_what_was_asked_for_wins_whatever_it_lacks),
-        TEST(test_what_was_asked_for_and_cannot_is_passed_over),
-        TEST(test_each_reason_leaves_a_node_out),
-        TEST(test_what_a_successor_must_have_depends_on_what_the_primary_does),
-        TEST(test_every_reason_has_a_text_of_its_own),
-        TEST(test_an_old_primary_tagged_nofailover_may_go_on),
-        TEST(test_nobody_is_chosen_of_nobody),
-        TEST(test_the_order_of_the_candidates_does_not_matter),
-        cmocka_unit_test(test_every_reason_is_in_the_documentation),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,14 +41,13 @@ static enum lease_verdict judge(struct lease_log log, uint64_t node, uint64_t ep
 
 /* --- The voter. --- */
 
-static void test_a_voter_answers_when_nothing_is_against_it(void **state)
+TEST(test_a_voter_answers_when_nothing_is_against_it)
 {
-    (void)state;
     lease_voter_init(&voter, 1000);
     assert_int_equal(judge(plain_log(), A, 1, 1000), LEASE_ANSWER);
 }
 
-static void test_each_condition_of_its_own_refuses(void **state)
+TEST(test_each_condition_of_its_own_refuses)
 {
     static const struct {
         struct lease_log log;
@@ -66,7 +65,6 @@ static void test_each_condition_of_its_own_refuses(void **state)
         {{5, true, true, false, false, TTL_MS, true},     1,      LEASE_ANSWER            },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         lease_voter_init(&voter, 1000);
         assert_int_equal(
@@ -77,11 +75,10 @@ static void test_each_condition_of_its_own_refuses(void **state)
     }
 }
 
-static void test_a_restarted_voter_waits_by_the_longest_ttl_of_its_log(void **state)
+TEST(test_a_restarted_voter_waits_by_the_longest_ttl_of_its_log)
 {
     struct lease_log log = plain_log();
 
-    (void)state;
     lease_voter_init(&voter, 1000);
     log.holds_serving = false;
     log.ttl_max_ms = 3 * TTL_MS;
@@ -89,11 +86,10 @@ static void test_a_restarted_voter_waits_by_the_longest_ttl_of_its_log(void **st
     assert_int_equal(judge(log, A, 1, 1000 + 6060), LEASE_ANSWER);
 }
 
-static void test_another_node_in_a_newer_epoch_waits_the_same_node_does_not(void **state)
+TEST(test_another_node_in_a_newer_epoch_waits_the_same_node_does_not)
 {
     struct lease_log log = plain_log();
 
-    (void)state;
     lease_voter_init(&voter, 0);
     assert_int_equal(judge(log, A, 1, 10000), LEASE_ANSWER);
     assert_int_equal(judge(log, B, 2, 10001), LEASE_REFUSE_WAIT);
@@ -102,11 +98,10 @@ static void test_another_node_in_a_newer_epoch_waits_the_same_node_does_not(void
     assert_int_equal(judge(log, B, 3, 10001 + 2021), LEASE_ANSWER);
 }
 
-static void test_a_voter_waits_by_what_it_has_given(void **state)
+TEST(test_a_voter_waits_by_what_it_has_given)
 {
     struct lease_log log = plain_log();
 
-    (void)state;
     lease_voter_init(&voter, 0);
     log.ttl_max_ms = 10 * TTL_MS;
     assert_int_equal(lease_voter_judge(&voter, &log, A, 1, 10 * TTL_MS, 30000), LEASE_ANSWER);
@@ -118,9 +113,8 @@ static void test_a_voter_waits_by_what_it_has_given(void **state)
     assert_int_equal(judge(log, B, 2, 60000 + 2021), LEASE_ANSWER);
 }
 
-static void test_the_wait_left_is_that_of_a_node_that_was_never_answered(void **state)
+TEST(test_the_wait_left_is_that_of_a_node_that_was_never_answered)
 {
-    (void)state;
     lease_voter_init(&voter, 500);
     assert_int_equal(lease_voter_wait_until(&voter, 0, 2, true, TTL_MS), 0);
     assert_int_equal(lease_voter_wait_until(&voter, 0, 2, false, TTL_MS), 500 + 2020);
@@ -130,11 +124,10 @@ static void test_the_wait_left_is_that_of_a_node_that_was_never_answered(void **
     assert_int_equal(lease_voter_wait_until(&voter, B, 1, true, TTL_MS), 0); /* Not older. */
 }
 
-static void test_a_voter_that_forgets_somebody_keeps_the_promise(void **state)
+TEST(test_a_voter_that_forgets_somebody_keeps_the_promise)
 {
     struct lease_log log = plain_log();
 
-    (void)state;
     lease_voter_init(&voter, 0);
     log.is_at_once = true;
     for (uint64_t node = 1; node <= CLUSTER_MEMBERS_MAX + 1; node++) {
@@ -177,9 +170,8 @@ static uint32_t count_bits(uint32_t set)
     return count;
 }
 
-static void test_a_round_is_completed_by_every_majority_and_by_nothing_less(void **state)
+TEST(test_a_round_is_completed_by_every_majority_and_by_nothing_less)
 {
-    (void)state;
     for (uint32_t voters = 1; voters <= 7; voters++) {
         const struct lease_members members = members_of(voters);
 
@@ -199,12 +191,11 @@ static void test_a_round_is_completed_by_every_majority_and_by_nothing_less(void
     }
 }
 
-static void test_a_lease_runs_from_the_send_time_of_its_round(void **state)
+TEST(test_a_lease_runs_from_the_send_time_of_its_round)
 {
     const struct lease_members members = members_of(3);
     const struct ha_round round = begin_round(1000);
 
-    (void)state;
     assert_false(lease_holder_answer(&holder, A, &round, &members, 1000));
     assert_true(lease_holder_answer(&holder, B, &round, &members, 2900));
     assert_int_equal(holder.expires_ms, 1000 + 1980);
@@ -213,12 +204,11 @@ static void test_a_lease_runs_from_the_send_time_of_its_round(void **state)
 }
 
 /* Only the next round tells the voters that the one before was completed. */
-static void test_voters_learn_at_once_of_the_first_round_of_a_daemon(void **state)
+TEST(test_voters_learn_at_once_of_the_first_round_of_a_daemon)
 {
     const struct lease_members members = members_of(1);
     struct ha_round round = begin_round(1000);
 
-    (void)state;
     assert_true(lease_holder_answer(&holder, A, &round, &members, 1010));
     assert_int_equal(holder.next_send_ms, 1010);
     lease_holder_send(&holder, TTL_MS, 1010, &round);
@@ -226,13 +216,12 @@ static void test_voters_learn_at_once_of_the_first_round_of_a_daemon(void **stat
     assert_int_equal(holder.next_send_ms, 1010 + TTL_MS / 10);
 }
 
-static void test_an_answer_counts_for_the_very_round_it_names(void **state)
+TEST(test_an_answer_counts_for_the_very_round_it_names)
 {
     const struct lease_members members = members_of(1);
     const struct ha_round right = begin_round(1000);
     struct ha_round wrong[6];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         wrong[i] = right;
     }
@@ -248,13 +237,12 @@ static void test_an_answer_counts_for_the_very_round_it_names(void **state)
     assert_true(lease_holder_answer(&holder, A, &right, &members, 1001));
 }
 
-static void test_an_answer_does_not_count_for_the_round_that_took_its_place(void **state)
+TEST(test_an_answer_does_not_count_for_the_round_that_took_its_place)
 {
     const struct lease_members members = members_of(1);
     const struct ha_round old = begin_round(1000);
     struct ha_round newest = old;
 
-    (void)state;
     for (uint64_t i = 1; i <= LEASE_ROUNDS_MAX; i++) {
         lease_holder_send(&holder, TTL_MS, 1000 + i, &newest);
     }
@@ -263,23 +251,21 @@ static void test_an_answer_does_not_count_for_the_round_that_took_its_place(void
     assert_true(lease_holder_answer(&holder, A, &newest, &members, 1001 + LEASE_ROUNDS_MAX));
 }
 
-static void test_a_round_too_old_to_give_a_lease_is_not_completed(void **state)
+TEST(test_a_round_too_old_to_give_a_lease_is_not_completed)
 {
     const struct lease_members members = members_of(1);
     const struct ha_round round = begin_round(1000);
 
-    (void)state;
     assert_false(lease_holder_answer(&holder, A, &round, &members, 2980));
     assert_int_equal(holder.completed_number, 0);
 }
 
-static void test_an_older_round_never_shortens_the_lease(void **state)
+TEST(test_an_older_round_never_shortens_the_lease)
 {
     const struct lease_members members = members_of(1);
     const struct ha_round first = begin_round(1000);
     struct ha_round second;
 
-    (void)state;
     lease_holder_send(&holder, TTL_MS, 1200, &second);
     assert_true(lease_holder_answer(&holder, A, &second, &members, 1300));
     assert_false(lease_holder_answer(&holder, A, &first, &members, 1300));
@@ -290,14 +276,13 @@ static void test_an_older_round_never_shortens_the_lease(void **state)
     assert_int_equal(holder.expires_ms, 1200 + 1980);
 }
 
-static void test_round_numbers_go_on_across_grants(void **state)
+TEST(test_round_numbers_go_on_across_grants)
 {
     const struct lease_members members = members_of(1);
     const struct ha_round old = begin_round(1000);
     const struct cluster_grant next = {.epoch = 5, .node = A, .grant_term = 7, .grant_index = 120};
     struct ha_round round;
 
-    (void)state;
     lease_holder_grant(&holder, &next);
     assert_false(lease_holder_runs(&holder, 1000));
     lease_holder_send(&holder, TTL_MS, 1100, &round);
@@ -305,12 +290,11 @@ static void test_round_numbers_go_on_across_grants(void **state)
     assert_false(lease_holder_answer(&holder, A, &old, &members, 1100));
 }
 
-static void test_failsafe_extends_a_lease_and_begins_none(void **state)
+TEST(test_failsafe_extends_a_lease_and_begins_none)
 {
     struct lease_members members = members_of(5);
     struct ha_round round = begin_round(1000);
 
-    (void)state;
     members.failsafe_count = 2;
     members.failsafe[0] = A;
     members.failsafe[1] = B;
@@ -331,7 +315,7 @@ static void test_failsafe_extends_a_lease_and_begins_none(void **state)
     assert_false(lease_holder_answer(&holder, B, &round, &members, 3981));
 }
 
-static void test_a_lease_stands_on_the_membership_that_has_answered_it(void **state)
+TEST(test_a_lease_stands_on_the_membership_that_has_answered_it)
 {
     const struct lease_members before = {
         .voter_count = 3, .voters = {A, B, C}
@@ -342,7 +326,6 @@ static void test_a_lease_stands_on_the_membership_that_has_answered_it(void **st
     const struct ha_round long_round = begin_round(1000);
     struct ha_round short_round;
 
-    (void)state;
     lease_holder_answer(&holder, A, &long_round, &before, 1001);
     assert_true(lease_holder_answer(&holder, B, &long_round, &before, 1001));
     assert_true(lease_holder_stands(&holder, &before));
@@ -356,7 +339,7 @@ static void test_a_lease_stands_on_the_membership_that_has_answered_it(void **st
     assert_true(lease_holder_stands(&holder, &after));
 }
 
-static void test_a_failsafe_quorum_is_no_majority_to_stand_on(void **state)
+TEST(test_a_failsafe_quorum_is_no_majority_to_stand_on)
 {
     const struct lease_members members = {
         .voter_count = 3, .voters = {A,  B, C},
@@ -364,7 +347,6 @@ static void test_a_failsafe_quorum_is_no_majority_to_stand_on(void **state)
     };
     struct ha_round round = begin_round(1000);
 
-    (void)state;
     lease_holder_answer(&holder, A, &round, &members, 1001);
     lease_holder_answer(&holder, B, &round, &members, 1001);
     lease_holder_send(&holder, TTL_MS, 1200, &round);
@@ -589,49 +571,17 @@ static bool two_leases_are_possible(enum without without)
     return overlaps(&world);
 }
 
-static void test_no_two_leases_overlap(void **state)
+TEST(test_no_two_leases_overlap)
 {
-    (void)state;
     assert_false(two_leases_are_possible(WITHOUT_NOTHING));
     assert_true(search.seen_count > 10000); /* It was looked for. */
 }
 
-static void test_without_any_one_of_the_conditions_two_leases_overlap(void **state)
+TEST(test_without_any_one_of_the_conditions_two_leases_overlap)
 {
-    (void)state;
     assert_true(two_leases_are_possible(WITHOUT_NEWER_EPOCH));
     assert_true(two_leases_are_possible(WITHOUT_WAIT));
     assert_true(two_leases_are_possible(WITHOUT_START_WAIT));
     assert_true(two_leases_are_possible(WITHOUT_TTL));
     assert_true(two_leases_are_possible(WITHOUT_MAJORITY));
-}
-
-#define TEST(name) cmocka_unit_test(name)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_voter_answers_when_nothing_is_against_it),
-        TEST(test_each_condition_of_its_own_refuses),
-        TEST(test_a_restarted_voter_waits_by_the_longest_ttl_of_its_log),
-        TEST(test_another_node_in_a_newer_epoch_waits_the_same_node_does_not),
-        TEST(test_a_voter_waits_by_what_it_has_given),
-        TEST(test_the_wait_left_is_that_of_a_node_that_was_never_answered),
-        TEST(test_a_voter_that_forgets_somebody_keeps_the_promise),
-        TEST(test_a_round_is_completed_by_every_majority_and_by_nothing_less),
-        TEST(test_a_lease_runs_from_the_send_time_of_its_round),
-        TEST(test_voters_learn_at_once_of_the_first_round_of_a_daemon),
-        TEST(test_an_answer_counts_for_the_very_round_it_names),
-        TEST(test_an_answer_does_not_count_for_the_round_that_took_its_place),
-        TEST(test_a_round_too_old_to_give_a_lease_is_not_completed),
-        TEST(test_an_older_round_never_shortens_the_lease),
-        TEST(test_round_numbers_go_on_across_grants),
-        TEST(test_failsafe_extends_a_lease_and_begins_none),
-        TEST(test_a_lease_stands_on_the_membership_that_has_answered_it),
-        TEST(test_a_failsafe_quorum_is_no_majority_to_stand_on),
-        TEST(test_no_two_leases_overlap),
-        TEST(test_without_any_one_of_the_conditions_two_leases_overlap),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

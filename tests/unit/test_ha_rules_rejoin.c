@@ -15,12 +15,12 @@
 
 static struct cluster cluster;
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     cluster_init(&cluster, 2000);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 /* Appends a grant that continued `parent` at `start_lsn`; it served on `timeline`, 0: it did not.
  */
@@ -85,17 +85,15 @@ static enum rejoin decide_behind_another(uint32_t primary_timeline, uint64_t lsn
         &cluster, primary_timeline, &record, (struct pg_position){.timeline = 2, .lsn = lsn});
 }
 
-static void test_who_has_the_newest_marker_follows(void **state)
+TEST(test_who_has_the_newest_marker_follows)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     assert_int_equal(decide(1, 1, 1, 100), REJOIN_FOLLOW);
     assert_int_equal(decide(1, 1, 1, 999999), REJOIN_FOLLOW);
 }
 
-static void test_who_is_before_the_switch_point_follows_who_is_past_it_rewinds(void **state)
+TEST(test_who_is_before_the_switch_point_follows_who_is_past_it_rewinds)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 2);
     assert_int_equal(decide(2, 1, 1, 499), REJOIN_FOLLOW);
@@ -103,9 +101,8 @@ static void test_who_is_before_the_switch_point_follows_who_is_past_it_rewinds(v
     assert_int_equal(decide(2, 1, 1, 501), REJOIN_REWIND);
 }
 
-static void test_the_earliest_switch_point_after_a_marker_counts(void **state)
+TEST(test_the_earliest_switch_point_after_a_marker_counts)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 2);
     grant(3, C, 2, 900, 3);
@@ -116,9 +113,8 @@ static void test_the_earliest_switch_point_after_a_marker_counts(void **state)
 }
 
 /* The same files on the same timeline went on: whoever streamed from them is on the line. */
-static void test_a_restart_in_place_leaves_no_line(void **state)
+TEST(test_a_restart_in_place_leaves_no_line)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, A, 1, 500, 1);
     assert_int_equal(decide(1, 1, 1, 501), REJOIN_FOLLOW);
@@ -129,9 +125,8 @@ static void test_a_restart_in_place_leaves_no_line(void **state)
 
 /* The timelines before and after an epoch that never served are the same, so it had that one too.
  */
-static void test_a_restart_in_place_that_never_served_leaves_no_line(void **state)
+TEST(test_a_restart_in_place_that_never_served_leaves_no_line)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, A, 1, 500, 0);
     grant(3, A, 2, 600, 0);
@@ -146,13 +141,12 @@ static void test_a_restart_in_place_that_never_served_leaves_no_line(void **stat
     assert_int_equal(decide(3, 1, 1, 700), REJOIN_REWIND);
 }
 
-static void test_a_restart_on_another_directory_or_timeline_is_a_switch(void **state)
+TEST(test_a_restart_on_another_directory_or_timeline_is_a_switch)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, A, 1, 500, 2);
     assert_int_equal(decide(2, 1, 1, 501), REJOIN_REWIND);
-    (void)set_up(state);
+    set_up();
     grant(1, A, 0, 100, 1);
     grant(2, A, 1, 500, 1);
     cluster.last.data_dir_id++;
@@ -161,9 +155,8 @@ static void test_a_restart_on_another_directory_or_timeline_is_a_switch(void **s
 }
 
 /* A was replaced by B and followed it, while C still streamed from A. */
-static void test_a_standby_whose_upstream_follows_the_next_primary_is_on_the_line(void **state)
+TEST(test_a_standby_whose_upstream_follows_the_next_primary_is_on_the_line)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 2);
     assert_int_equal(decide_behind_another(2, 504), REJOIN_FOLLOW);
@@ -172,7 +165,7 @@ static void test_a_standby_whose_upstream_follows_the_next_primary_is_on_the_lin
     cluster.history[0].standby = true;
     assert_int_equal(decide_behind_another(2, 504), REJOIN_CLONE);
     /* Or C has begun that timeline itself. */
-    (void)set_up(state);
+    set_up();
     grant(1, A, 0, 100, 1);
     grant(2, C, 1, 500, 0);
     grant(3, B, 1, 500, 2);
@@ -181,9 +174,8 @@ static void test_a_standby_whose_upstream_follows_the_next_primary_is_on_the_lin
 
 /* A led a standby cluster in between, and its files are a copy from outside now (seed 4230045). C
  * was cut off, and has streamed on from that server. */
-static void test_a_standby_whose_upstream_got_files_from_outside_is_cloned(void **state)
+TEST(test_a_standby_whose_upstream_got_files_from_outside_is_cloned)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, A, 1, 400, 0);
     cluster.history[1].standby = true;
@@ -195,9 +187,8 @@ static void test_a_standby_whose_upstream_got_files_from_outside_is_cloned(void 
 
 /* Rule 9: B was promoted and died before anybody streamed; C took the same timeline. pg_rewind
  * goes by timelines and would see nothing amiss. */
-static void test_an_isolated_promotion_on_the_same_timeline_is_cloned(void **state)
+TEST(test_an_isolated_promotion_on_the_same_timeline_is_cloned)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 0);
     grant(3, C, 1, 500, 2);
@@ -213,9 +204,8 @@ static void test_an_isolated_promotion_on_the_same_timeline_is_cloned(void **sta
 /* C was promoted and died before its first commit: its WAL is of epoch 1, its timeline is not. */
 /* A went on alone. B had been promoted before that, and A never heard of it: pg_rewind may not see
  * where the two parted. */
-static void test_a_lost_node_of_an_older_era_is_cloned(void **state)
+TEST(test_a_lost_node_of_an_older_era_is_cloned)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(cluster_next_era(1, 0), A, 1, 500, 10);
     assert_int_equal(decide(10, 2, 2, 600), REJOIN_CLONE);
@@ -225,11 +215,10 @@ static void test_a_lost_node_of_an_older_era_is_cloned(void **state)
 }
 
 /* A and C went on alone, both on timeline 10. B got the WAL of C, which ends before that of A. */
-static void test_data_of_another_node_that_went_on_alone_are_cloned(void **state)
+TEST(test_data_of_another_node_that_went_on_alone_are_cloned)
 {
     const uint64_t of_c[] = {cluster_next_era(1, 5), cluster_next_era(1, 9)};
 
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(cluster_next_era(1, 7), A, 1, 500, 10);
     for (size_t i = 0; i < ARRAY_SIZE(of_c); i++) {
@@ -238,9 +227,8 @@ static void test_data_of_another_node_that_went_on_alone_are_cloned(void **state
     }
 }
 
-static void test_a_promotion_without_its_first_commit_is_off_the_line(void **state)
+TEST(test_a_promotion_without_its_first_commit_is_off_the_line)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, C, 1, 500, 0);
     grant(3, B, 1, 500, 2);
@@ -251,9 +239,8 @@ static void test_a_promotion_without_its_first_commit_is_off_the_line(void **sta
 
 /* C was promoted, to timeline 2, and died before its first commit; then it was granted again, from
  * that timeline. Its grant says where its WAL ended, not where it left the line. */
-static void test_a_grant_that_continues_a_promotion_without_a_commit_hides_the_switch(void **state)
+TEST(test_a_grant_that_continues_a_promotion_without_a_commit_hides_the_switch)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, C, 1, 500, 0);
     grant(3, C, 1, 600, 3);
@@ -266,9 +253,8 @@ static void test_a_grant_that_continues_a_promotion_without_a_commit_hides_the_s
 
 /* The same, and the epoch before wrote its marker and was never decided to serve: on which timeline
  * it did so only those with that marker can tell. */
-static void test_a_switch_hidden_behind_an_epoch_that_never_served_is_seen(void **state)
+TEST(test_a_switch_hidden_behind_an_epoch_that_never_served_is_seen)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 0); /* On timeline 2, with its marker. */
     grant(3, C, 2, 550, 0); /* On timeline 3, without. */
@@ -282,17 +268,15 @@ static void test_a_switch_hidden_behind_an_epoch_that_never_served_is_seen(void 
     assert_int_equal(decide(3, 2, 3, 560), REJOIN_CLONE);
 }
 
-static void test_a_hidden_switch_counts_past_restarts_in_place_and_not_past_a_known_one(
-    void **state)
+TEST(test_a_hidden_switch_counts_past_restarts_in_place_and_not_past_a_known_one)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, A, 1, 500, 1); /* In place. */
     grant(3, C, 2, 600, 3);
     cluster.last.start.timeline = 2;
     cluster.history[cluster.history_count - 1] = cluster.last;
     assert_int_equal(decide(3, 1, 1, 550), REJOIN_REWIND);
-    (void)set_up(state);
+    set_up();
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 2);
     grant(3, C, 2, 900, 4);
@@ -303,9 +287,8 @@ static void test_a_hidden_switch_counts_past_restarts_in_place_and_not_past_a_kn
 }
 
 /* A slow link: it restarts between the new timeline and the first commit on it. */
-static void test_who_streams_and_has_not_got_the_first_commit_follows(void **state)
+TEST(test_who_streams_and_has_not_got_the_first_commit_follows)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 2);
     assert_int_equal(decide_on_the_way(2, 1, 2, 2, 504), REJOIN_FOLLOW);
@@ -315,7 +298,7 @@ static void test_who_streams_and_has_not_got_the_first_commit_follows(void **sta
 }
 
 /* C was down for two changes of the primary. Before the WAL of B, it gets all that A wrote. */
-static void test_who_catches_up_through_an_epoch_in_between_follows(void **state)
+TEST(test_who_catches_up_through_an_epoch_in_between_follows)
 {
     struct pg_record record = {
         .data_dir_id = C * 10,
@@ -327,7 +310,6 @@ static void test_who_catches_up_through_an_epoch_in_between_follows(void **state
     const struct pg_position end = {.timeline = 2, .lsn = 300};
     const struct pg_position past_the_end = {.timeline = 2, .lsn = 301};
 
-    (void)state;
     grant(1, C, 0, 100, 1);
     grant(2, A, 1, 200, 2);
     grant(3, B, 2, 300, 3);
@@ -342,14 +324,13 @@ static void test_who_catches_up_through_an_epoch_in_between_follows(void **state
 
 /* A was promoted, and its daemon died before the first commit. The next grant went on from there.
  */
-static void test_who_catches_up_through_a_promotion_that_never_served_follows(void **state)
+TEST(test_who_catches_up_through_a_promotion_that_never_served_follows)
 {
     struct pg_record record = {
         .data_dir_id = C * 10, .marker_epoch = 1, .follow_epoch = 3, .follow_timeline = 3};
     const struct pg_position end = {.timeline = 2, .lsn = 300};
     const struct pg_position past_the_end = {.timeline = 2, .lsn = 301};
 
-    (void)state;
     grant(1, B, 0, 100, 1);
     grant(2, A, 1, 200, 0);
     grant(3, A, 1, 300, 3);
@@ -363,14 +344,13 @@ static void test_who_catches_up_through_a_promotion_that_never_served_follows(vo
 }
 
 /* The daemon of C was away for two switchovers. Its server has gone on with the first of them. */
-static void test_who_has_got_an_epoch_in_between_through_its_upstream_follows(void **state)
+TEST(test_who_has_got_an_epoch_in_between_through_its_upstream_follows)
 {
     struct pg_record record = {
         .data_dir_id = C * 10, .marker_epoch = 1, .follow_epoch = 1, .follow_timeline = 1};
     const struct pg_position end = {.timeline = 2, .lsn = 300};
     const struct pg_position past_the_end = {.timeline = 2, .lsn = 301};
 
-    (void)state;
     grant(1, B, 0, 100, 1);
     grant(2, A, 1, 200, 2);
     grant(3, B, 2, 300, 3);
@@ -387,13 +367,12 @@ static void test_who_has_got_an_epoch_in_between_through_its_upstream_follows(vo
 }
 
 /* The same, but the server has gone on with both. The daemon has read of the first one alone. */
-static void test_who_was_told_to_follow_an_epoch_that_it_had_passed_follows(void **state)
+TEST(test_who_was_told_to_follow_an_epoch_that_it_had_passed_follows)
 {
     struct pg_record record = {
         .data_dir_id = C * 10, .marker_epoch = 1, .follow_epoch = 2, .follow_timeline = 2};
     const struct pg_position end = {.timeline = 3, .lsn = 400};
 
-    (void)state;
     grant(1, B, 0, 100, 1);
     grant(2, A, 1, 200, 2);
     grant(3, B, 2, 300, 3);
@@ -407,7 +386,7 @@ static void test_who_was_told_to_follow_an_epoch_that_it_had_passed_follows(void
     record.follow_timeline = 1; /* A backup of another branch, whose epoch 2 was not ours. */
     assert_int_equal(rejoin_decide(&cluster, 3, &record, end), REJOIN_CLONE);
     record.follow_timeline = 3; /* A namesake of the primary's timeline. */
-    (void)set_up(state);
+    set_up();
     grant(1, B, 0, 100, 1);
     grant(2, A, 1, 200, 3);
     grant(3, B, 1, 200, 3);
@@ -415,7 +394,7 @@ static void test_who_was_told_to_follow_an_epoch_that_it_had_passed_follows(void
 }
 
 /* Nodes that were lost may have used the same timelines. */
-static void test_who_was_lost_does_not_catch_up_through_a_later_era(void **state)
+TEST(test_who_was_lost_does_not_catch_up_through_a_later_era)
 {
     const uint64_t first = cluster_next_era(1, 0);
     const struct pg_record record = {
@@ -426,7 +405,6 @@ static void test_who_was_lost_does_not_catch_up_through_a_later_era(void **state
         .follow_lsn = 308,
     };
 
-    (void)state;
     grant(1, C, 0, 100, 1);
     grant(first, A, 1, 200, 2);
     grant(first + 1, B, first, 300, 3);
@@ -435,9 +413,8 @@ static void test_who_was_lost_does_not_catch_up_through_a_later_era(void **state
         REJOIN_FOLLOW);
 }
 
-static void test_who_streamed_from_a_branch_that_was_given_up_does_not_follow(void **state)
+TEST(test_who_streamed_from_a_branch_that_was_given_up_does_not_follow)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 2);
     grant(3, A, 1, 600, 2);
@@ -446,9 +423,8 @@ static void test_who_streamed_from_a_branch_that_was_given_up_does_not_follow(vo
 }
 
 /* C was told to follow, got nothing, and was promoted itself: to a timeline of the same number. */
-static void test_a_timeline_of_its_own_making_is_not_taken_for_the_one_it_followed(void **state)
+TEST(test_a_timeline_of_its_own_making_is_not_taken_for_the_one_it_followed)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 2);
     grant(3, C, 1, 500, 0);
@@ -457,18 +433,15 @@ static void test_a_timeline_of_its_own_making_is_not_taken_for_the_one_it_follow
     assert_int_equal(decide_on_the_way(2, 1, 2, 2, 504), REJOIN_CLONE);
 }
 
-static void test_a_followed_epoch_that_the_history_does_not_tell_any_more_proves_nothing(
-    void **state)
+TEST(test_a_followed_epoch_that_the_history_does_not_tell_any_more_proves_nothing)
 {
-    (void)state;
     grant(70, A, 69, 5000, 9);
     grant(71, B, 70, 6000, 10);
     assert_int_equal(decide_on_the_way(10, 50, 60, 9, 5500), REJOIN_CLONE);
 }
 
-static void test_a_branch_given_up_is_seen_past_later_grants(void **state)
+TEST(test_a_branch_given_up_is_seen_past_later_grants)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 500, 0);
     grant(3, C, 1, 500, 2);
@@ -479,9 +452,8 @@ static void test_a_branch_given_up_is_seen_past_later_grants(void **state)
     assert_int_equal(decide(4, 3, 2, 901), REJOIN_REWIND);
 }
 
-static void test_before_the_first_epoch_positions_decide(void **state)
+TEST(test_before_the_first_epoch_positions_decide)
 {
-    (void)state;
     grant(1, A, 0, 500, 1);
     assert_int_equal(decide(1, 0, 1, 500), REJOIN_FOLLOW);
     assert_int_equal(decide(1, 0, 1, 501), REJOIN_FOLLOW); /* It streamed from that very server. */
@@ -491,9 +463,8 @@ static void test_before_the_first_epoch_positions_decide(void **state)
 
 /* A cluster made around the data of another one: its first grant continued that one's epoch 3. */
 /* The primary outside has no markers, and one of its timelines may have the number of ours. */
-static void test_wal_of_another_site_is_not_taken_for_that_of_the_first_epoch_after_it(void **state)
+TEST(test_wal_of_another_site_is_not_taken_for_that_of_the_first_epoch_after_it)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     cluster.history[0].standby = cluster.last.standby = true;
     grant(2, B, 0, 500, 2);
@@ -502,10 +473,8 @@ static void test_wal_of_another_site_is_not_taken_for_that_of_the_first_epoch_af
     assert_int_not_equal(decide(2, 0, 1, 400), REJOIN_FOLLOW);
 }
 
-static void test_a_walk_along_the_grants_ends_also_where_the_first_continued_a_later_number(
-    void **state)
+TEST(test_a_walk_along_the_grants_ends_also_where_the_first_continued_a_later_number)
 {
-    (void)state;
     grant(1, A, 3, 100, 1);
     grant(2, B, 1, 200, 2);
     grant(3, C, 2, 300, 3);
@@ -515,9 +484,8 @@ static void test_a_walk_along_the_grants_ends_also_where_the_first_continued_a_l
     assert_int_equal(cluster_shared_lsn(&cluster, 4, 0), 100);
 }
 
-static void test_two_lines_are_one_up_to_where_the_first_of_them_left(void **state)
+TEST(test_two_lines_are_one_up_to_where_the_first_of_them_left)
 {
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, A, 1, 500, 1);
     grant(3, B, 1, 300, 2); /* A branch: A went on to 500 before. */
@@ -531,9 +499,8 @@ static void test_two_lines_are_one_up_to_where_the_first_of_them_left(void **sta
     assert_int_equal(cluster_shared_lsn(&cluster, 4, 99), 100); /* Of no grant of ours. */
 }
 
-static void test_what_the_history_does_not_tell_any_more_is_cloned(void **state)
+TEST(test_what_the_history_does_not_tell_any_more_is_cloned)
 {
-    (void)state;
     grant(70, A, 69, 5000, 9);
     grant(71, B, 70, 6000, 10);
     assert_int_equal(decide(10, 40, 5, 100), REJOIN_CLONE);
@@ -542,11 +509,10 @@ static void test_what_the_history_does_not_tell_any_more_is_cloned(void **state)
 }
 
 /* Every point on a line of many grants: follow up to the switch, never past it. */
-static void test_a_long_line_holds_everywhere(void **state)
+TEST(test_a_long_line_holds_everywhere)
 {
     const uint64_t nodes[] = {A, B, C};
 
-    (void)state;
     for (uint64_t epoch = 1; epoch <= 40; epoch++) {
         grant(epoch, nodes[epoch % 3], epoch - 1, epoch * 100, (uint32_t)epoch);
     }
@@ -559,14 +525,13 @@ static void test_a_long_line_holds_everywhere(void **state)
 }
 
 /* A was the primary, and B began an era at 500. These files have more of the WAL of A. */
-static void test_files_that_an_era_has_left_behind_are_never_rewound(void **state)
+TEST(test_files_that_an_era_has_left_behind_are_never_rewound)
 {
     const uint64_t first = cluster_next_era(1, 0);
     const struct pg_position end = {.timeline = 1, .lsn = 600};
     struct pg_record record = {
         .data_dir_id = C * 10, .marker_epoch = 1, .follow_epoch = 1, .follow_timeline = 1};
 
-    (void)state;
     grant(1, A, 0, 100, 1);
     assert_false(rejoin_is_of_other_era(&cluster, &record));
     grant(first, B, 1, 500, 10);
@@ -585,7 +550,7 @@ static void test_files_that_an_era_has_left_behind_are_never_rewound(void **stat
     assert_false(rejoin_is_of_other_era(&cluster, &record));
 }
 
-static void test_no_setting_replaces_what_only_an_older_era_has(void **state)
+TEST(test_no_setting_replaces_what_only_an_older_era_has)
 {
     static struct pg_facts facts = {
         .record = {.data_dir_id = A * 10, .marker_epoch = 1},
@@ -600,7 +565,6 @@ static void test_no_setting_replaces_what_only_an_older_era_has(void **state)
         .clone = { .if_diverged = true, .if_rewind_fails = true, .is_due = true},
     };
 
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(cluster_next_era(1, 0), B, 1, 500, 10);
     assert_int_equal(rejoin_plan(&input), REJOIN_PLAN_STAY);
@@ -616,12 +580,9 @@ static void test_no_setting_replaces_what_only_an_older_era_has(void **state)
     assert_int_equal(rejoin_plan(&input), REJOIN_PLAN_START);
 }
 
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
 /* The cluster before had an epoch 1 too, on timeline 1. */
-static void test_a_replica_follows_a_cluster_that_was_begun_anew(void **state)
+TEST(test_a_replica_follows_a_cluster_that_was_begun_anew)
 {
-    (void)state;
     grant(1, A, 1, 1000, 2);
     cluster.history[0].start.timeline = cluster.last.start.timeline = 1;
     assert_int_equal(decide(2, 1, 1, 1000), REJOIN_FOLLOW);
@@ -636,12 +597,11 @@ static void test_a_replica_follows_a_cluster_that_was_begun_anew(void **state)
 
 /* C was promoted and died before its marker. The other site has begun a timeline of the same
  * number, and A has followed it there (seed 7435433). */
-static void test_a_failed_promotion_is_not_taken_for_wal_from_outside(void **state)
+TEST(test_a_failed_promotion_is_not_taken_for_wal_from_outside)
 {
     struct pg_record record = {.data_dir_id = B * 10, .marker_epoch = 1};
     const struct pg_position end = {.timeline = 2, .lsn = 400};
 
-    (void)state;
     grant(1, C, 0, 100, 1);
     grant(2, C, 1, 300, 0);
     grant(3, A, 1, 300, 2);
@@ -652,11 +612,10 @@ static void test_a_failed_promotion_is_not_taken_for_wal_from_outside(void **sta
     assert_int_equal(rejoin_decide(&cluster, 9, &record, end), REJOIN_REWIND);
 }
 
-static void test_the_forks_of_a_line_are_told_from_the_timeline_of_a_node_on(void **state)
+TEST(test_the_forks_of_a_line_are_told_from_the_timeline_of_a_node_on)
 {
     struct pg_forks forks;
 
-    (void)state;
     grant(1, A, 0, 100, 1);
     grant(2, B, 1, 200, 2);
     grant(3, B, 2, 300, 2); /* It was started again in place. */
@@ -677,48 +636,4 @@ static void test_the_forks_of_a_line_are_told_from_the_timeline_of_a_node_on(voi
     forks = rejoin_find_forks(&cluster, cluster.last.served_at.timeline, 1);
     assert_int_equal(forks.count, PG_FORKS_MAX);
     assert_int_equal(forks.items[0].lsn, cluster.last.start.lsn);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_who_has_the_newest_marker_follows),
-        TEST(test_who_is_before_the_switch_point_follows_who_is_past_it_rewinds),
-        TEST(test_the_earliest_switch_point_after_a_marker_counts),
-        TEST(test_a_restart_in_place_leaves_no_line),
-        TEST(test_a_restart_in_place_that_never_served_leaves_no_line),
-        TEST(test_a_restart_on_another_directory_or_timeline_is_a_switch),
-        TEST(test_a_standby_whose_upstream_follows_the_next_primary_is_on_the_line),
-        TEST(test_a_standby_whose_upstream_got_files_from_outside_is_cloned),
-        TEST(test_an_isolated_promotion_on_the_same_timeline_is_cloned),
-        TEST(test_a_lost_node_of_an_older_era_is_cloned),
-        TEST(test_data_of_another_node_that_went_on_alone_are_cloned),
-        TEST(test_a_promotion_without_its_first_commit_is_off_the_line),
-        TEST(test_a_grant_that_continues_a_promotion_without_a_commit_hides_the_switch),
-        TEST(test_a_switch_hidden_behind_an_epoch_that_never_served_is_seen),
-        TEST(test_a_hidden_switch_counts_past_restarts_in_place_and_not_past_a_known_one),
-        TEST(test_who_streams_and_has_not_got_the_first_commit_follows),
-        TEST(test_who_catches_up_through_an_epoch_in_between_follows),
-        TEST(test_who_catches_up_through_a_promotion_that_never_served_follows),
-        TEST(test_who_has_got_an_epoch_in_between_through_its_upstream_follows),
-        TEST(test_who_was_told_to_follow_an_epoch_that_it_had_passed_follows),
-        TEST(test_who_was_lost_does_not_catch_up_through_a_later_era),
-        TEST(test_who_streamed_from_a_branch_that_was_given_up_does_not_follow),
-        TEST(test_a_timeline_of_its_own_making_is_not_taken_for_the_one_it_followed),
-        TEST(test_a_followed_epoch_that_the_history_does_not_tell_any_more_proves_nothing),
-        TEST(test_a_branch_given_up_is_seen_past_later_grants),
-        TEST(test_before_the_first_epoch_positions_decide),
-        TEST(test_wal_of_another_site_is_not_taken_for_that_of_the_first_epoch_after_it),
-        TEST(test_a_walk_along_the_grants_ends_also_where_the_first_continued_a_later_number),
-        TEST(test_two_lines_are_one_up_to_where_the_first_of_them_left),
-        TEST(test_what_the_history_does_not_tell_any_more_is_cloned),
-        TEST(test_a_long_line_holds_everywhere),
-        cmocka_unit_test_setup(test_a_replica_follows_a_cluster_that_was_begun_anew, set_up),
-        TEST(test_a_failed_promotion_is_not_taken_for_wal_from_outside),
-        TEST(test_the_forks_of_a_line_are_told_from_the_timeline_of_a_node_on),
-        TEST(test_no_setting_replaces_what_only_an_older_era_has),
-        TEST(test_files_that_an_era_has_left_behind_are_never_rewound),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,9 +31,8 @@ static void pass(uint32_t seconds, uint64_t received, uint64_t replayed)
     }
 }
 
-static void test_the_rate_is_measured_while_wal_waits(void **state)
+TEST(test_the_rate_is_measured_while_wal_waits)
 {
-    (void)state;
     begin();
     pass(2, 10 * MB, 2 * MB);
     assert_int_equal(pace.rate, 2 * MB);
@@ -41,9 +40,8 @@ static void test_the_rate_is_measured_while_wal_waits(void **state)
     assert_in_range(pace.rate, MB / 2, MB / 2 + MB / 100);
 }
 
-static void test_a_standby_that_keeps_up_is_not_taken_for_slow(void **state)
+TEST(test_a_standby_that_keeps_up_is_not_taken_for_slow)
 {
-    (void)state;
     begin();
     pass(1, 100, 0); /* Each look finds a little that has just come. */
     pass(30, 1000, 1000);
@@ -53,9 +51,8 @@ static void test_a_standby_that_keeps_up_is_not_taken_for_slow(void **state)
     assert_int_equal(pace.rate, 90 * MB);
 }
 
-static void test_a_low_rate_is_forgotten_when_it_has_caught_up(void **state)
+TEST(test_a_low_rate_is_forgotten_when_it_has_caught_up)
 {
-    (void)state;
     begin();
     pass(5, 2000, 1000);
     assert_int_equal(pace.rate, 1000);
@@ -63,11 +60,10 @@ static void test_a_low_rate_is_forgotten_when_it_has_caught_up(void **state)
     assert_int_equal(pace.rate, 0);
 }
 
-static void test_time_in_which_replay_is_held_does_not_count(void **state)
+TEST(test_time_in_which_replay_is_held_does_not_count)
 {
     bool *const reasons[] = {&facts.replay_paused, &facts.replay_delayed, &facts.replay_conflicts};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(reasons); i++) {
         begin();
         pass(3, 10 * MB, 2 * MB);
@@ -79,14 +75,13 @@ static void test_time_in_which_replay_is_held_does_not_count(void **state)
     }
 }
 
-static void test_the_time_follows_from_the_rate_and_from_a_standstill(void **state)
+TEST(test_the_time_follows_from_the_rate_and_from_a_standstill)
 {
     static struct ha_status status = {
         .run = PG_RUN_UP, .in_recovery = true, .position.lsn = 81 * MB, .replayed_lsn = MB};
     char sentence[80];
     struct text text;
 
-    (void)state;
     assert_int_equal(replay_left_ms(&status), 4000); /* An older version tells no rate. */
     status.replay_rate = 2 * MB;
     assert_int_equal(replay_left_ms(&status), 40000);
@@ -97,17 +92,4 @@ static void test_the_time_follows_from_the_rate_and_from_a_standstill(void **sta
     text_init(&text, sentence, sizeof sentence);
     replay_describe(80 << 20, 600000, &text);
     assert_string_equal(sentence, "80 MB, which takes about 10 min");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_rate_is_measured_while_wal_waits),
-        cmocka_unit_test(test_a_standby_that_keeps_up_is_not_taken_for_slow),
-        cmocka_unit_test(test_a_low_rate_is_forgotten_when_it_has_caught_up),
-        cmocka_unit_test(test_time_in_which_replay_is_held_does_not_count),
-        cmocka_unit_test(test_the_time_follows_from_the_rate_and_from_a_standstill),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,11 +2,10 @@
 
 #include "tests/lib/test.h"
 
-static void test_the_longest_silence_is_kept_for_a_day(void **state)
+TEST(test_the_longest_silence_is_kept_for_a_day)
 {
     struct silence silence = {0};
 
-    (void)state;
     assert_int_equal(silence_longest_ms(&silence, 0, 2000), 200);
     silence_note(&silence, 5 * SILENCE_HOUR_MS, 900, 2000);
     silence_note(&silence, 5 * SILENCE_HOUR_MS + 1, 100, 2000);
@@ -17,22 +16,11 @@ static void test_the_longest_silence_is_kept_for_a_day(void **state)
     assert_int_equal(silence_longest_ms(&silence, 33 * SILENCE_HOUR_MS, 2000), 300);
 }
 
-static void test_the_slow_rounds_of_an_earlier_ttl_are_no_silence(void **state)
+TEST(test_the_slow_rounds_of_an_earlier_ttl_are_no_silence)
 {
     struct silence silence = {0};
 
-    (void)state;
     silence_note(&silence, 1000, 3050, 30000);
     assert_int_equal(silence_longest_ms(&silence, 2000, 30000), 3050);
     assert_int_equal(silence_longest_ms(&silence, 2000, 2000), 250);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_longest_silence_is_kept_for_a_day),
-        cmocka_unit_test(test_the_slow_rounds_of_an_earlier_ttl_are_no_silence),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,14 +36,13 @@ static uint64_t epoch(void)
 }
 
 /* A replica that got some of that grant's WAL would else seem to lack nothing. */
-static void test_a_grant_that_went_on_in_place_hides_no_lag(void **state)
+TEST(test_a_grant_that_went_on_in_place_hides_no_lag)
 {
     struct choose_input input;
     struct cluster *cluster;
     struct command again;
     struct ha *ha;
 
-    (void)state;
     running(3);
     ha = lab_node(lab, lab->leader)->ha;
     cluster = &ha->cluster;
@@ -130,9 +129,8 @@ static void assert_reply(uint64_t at, uint64_t id, uint32_t code)
 
 /* --- Beginnings. --- */
 
-static void test_exactly_one_node_initialises_the_cluster(void **state)
+TEST(test_exactly_one_node_initialises_the_cluster)
 {
-    (void)state;
     running(3);
     assert_int_equal(lab_count(lab, COMMAND_INIT), 1);
     assert_int_equal(lab_count(lab, COMMAND_GRANT), 1);
@@ -170,11 +168,10 @@ static uint64_t cut_initdb_off(void)
     return id;
 }
 
-static void test_an_initdb_that_was_cut_off_is_made_again(void **state)
+TEST(test_an_initdb_that_was_cut_off_is_made_again)
 {
     uint64_t id;
 
-    (void)state;
     lab = lab_new(3);
     id = cut_initdb_off();
     lab_run(lab, 1000);
@@ -188,9 +185,8 @@ static void test_an_initdb_that_was_cut_off_is_made_again(void **state)
 }
 
 /* The operator has done what the message said. */
-static void test_an_initdb_that_failed_is_tried_again(void **state)
+TEST(test_an_initdb_that_failed_is_tried_again)
 {
-    (void)state;
     for (uint32_t count = 1; count <= 3; count++) {
         lab = lab_new(count);
         for (uint64_t id = 1; id <= count; id++) {
@@ -204,9 +200,8 @@ static void test_an_initdb_that_failed_is_tried_again(void **state)
     }
 }
 
-static void test_if_no_node_can_make_the_cluster_each_one_says_why(void **state)
+TEST(test_if_no_node_can_make_the_cluster_each_one_says_why)
 {
-    (void)state;
     lab = lab_new(3);
     lab_node(lab, 1)->settings.can_bootstrap = false;
     lab_node(lab, 2)->settings.nofailover = true;
@@ -224,9 +219,8 @@ static void test_if_no_node_can_make_the_cluster_each_one_says_why(void **state)
         "data directory that is not empty");
 }
 
-static void test_who_was_to_initialise_and_comes_too_late_follows(void **state)
+TEST(test_who_was_to_initialise_and_comes_too_late_follows)
 {
-    (void)state;
     lab = lab_new(3);
     assert_int_equal(cut_initdb_off(), 1);
     lab_run(lab, 5000);
@@ -246,27 +240,24 @@ static void test_who_was_to_initialise_and_comes_too_late_follows(void **state)
     assert_int_not_equal(lab_primary(lab), 1);
 }
 
-static void test_a_node_alone_is_a_cluster(void **state)
+TEST(test_a_node_alone_is_a_cluster)
 {
-    (void)state;
     running(1);
     lab_postgres_dies(lab, 1);
     lab_until(lab, another_serves, 1000);
     assert_int_equal(lab_primary(lab), 1);
 }
 
-static void test_clusters_of_two_and_of_five_form(void **state)
+TEST(test_clusters_of_two_and_of_five_form)
 {
-    (void)state;
     running(2);
     running(5);
 }
 
-static void test_in_peace_nothing_is_written_to_the_log(void **state)
+TEST(test_in_peace_nothing_is_written_to_the_log)
 {
     uint32_t entries;
 
-    (void)state;
     running(3);
     entries = lab->log_count;
     lab_run(lab, 60000);
@@ -295,11 +286,10 @@ static uint32_t count_statuses(struct ha_settings *settings, uint32_t steps, boo
     return count;
 }
 
-static void test_a_status_is_sent_at_once_when_something_changes_and_only_then(void **state)
+TEST(test_a_status_is_sent_at_once_when_something_changes_and_only_then)
 {
     struct ha_settings settings;
 
-    (void)state;
     running(3);
     settings = lab_node(lab, 2)->settings;
     assert_in_range(count_statuses(&settings, 100, false), 0, 1);
@@ -308,11 +298,10 @@ static void test_a_status_is_sent_at_once_when_something_changes_and_only_then(v
     assert_int_equal(count_statuses(&settings, 20, true), 1);
 }
 
-static void test_news_that_comes_just_after_a_status_leaves_a_moment_later(void **state)
+TEST(test_news_that_comes_just_after_a_status_leaves_a_moment_later)
 {
     struct ha_settings settings;
 
-    (void)state;
     running(3);
     settings = lab_node(lab, 2)->settings;
     while (count_statuses(&settings, 1, false) == 0) {
@@ -350,12 +339,11 @@ static uint64_t start_known_after(const struct ha_message *message)
     return ha_known_status(node->ha, message->from)->start_id;
 }
 
-static void test_a_late_status_of_an_earlier_start_is_not_believed(void **state)
+TEST(test_a_late_status_of_an_earlier_start_is_not_believed)
 {
     struct ha_message early;
     struct ha_message late;
 
-    (void)state;
     running(3);
     early = catch_status(2, 1);
     lab_run(lab, 200);
@@ -369,12 +357,10 @@ static void test_a_late_status_of_an_earlier_start_is_not_believed(void **state)
     assert_int_equal(start_known_after(&early), late.status.start_id);
 }
 
-static void test_a_daemon_whose_clock_was_set_back_is_heard_when_its_last_start_is_silent(
-    void **state)
+TEST(test_a_daemon_whose_clock_was_set_back_is_heard_when_its_last_start_is_silent)
 {
     struct ha_message message;
 
-    (void)state;
     running(3);
     lab_daemon_dies(lab, 2);
     lab_node(lab, 2)->settings.start_wall_ms = lab->now_ms;
@@ -390,12 +376,11 @@ static void test_a_daemon_whose_clock_was_set_back_is_heard_when_its_last_start_
     lab_until(lab, lab_all_is_well, 1000);
 }
 
-static void test_data_of_another_cluster_is_left_alone(void **state)
+TEST(test_data_of_another_cluster_is_left_alone)
 {
     static struct ha_view view;
     struct lab_pg *pg;
 
-    (void)state;
     lab = lab_new(3);
     pg = &lab_node(lab, 3)->pg;
     lab_daemon_dies(lab, 3);
@@ -417,11 +402,10 @@ static void test_data_of_another_cluster_is_left_alone(void **state)
     assert_non_null(strstr(view.members[2].problem, "belongs to another cluster"));
 }
 
-static void test_a_primary_with_data_of_another_cluster_ends_at_once(void **state)
+TEST(test_a_primary_with_data_of_another_cluster_ends_at_once)
 {
     uint64_t primary;
 
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, lab_all_is_well, 10000);
     primary = lab_primary(lab);
@@ -450,9 +434,8 @@ static struct lab_pg *server_from_before(uint64_t id, uint64_t upstream)
     return pg;
 }
 
-static void test_nobody_is_granted_while_a_primary_without_a_daemon_is_streamed_from(void **state)
+TEST(test_nobody_is_granted_while_a_primary_without_a_daemon_is_streamed_from)
 {
-    (void)state;
     lab = lab_new(3);
     (void)server_from_before(1, 3);
     (void)server_from_before(2, 3);
@@ -475,11 +458,10 @@ static void test_nobody_is_granted_while_a_primary_without_a_daemon_is_streamed_
     lab_until(lab, lab_somebody_serves, 5000);
 }
 
-static void test_nobody_is_granted_before_each_server_has_told_what_it_is(void **state)
+TEST(test_nobody_is_granted_before_each_server_has_told_what_it_is)
 {
     struct lab_pg *silent;
 
-    (void)state;
     lab = lab_new(3);
     (void)server_from_before(1, 0);
     (void)server_from_before(2, 0);
@@ -494,11 +476,10 @@ static void test_nobody_is_granted_before_each_server_has_told_what_it_is(void *
 }
 
 /* Its postmaster was killed, and its backends do not notice. */
-static void test_what_is_left_of_a_server_does_not_hold_up_the_first_epoch(void **state)
+TEST(test_what_is_left_of_a_server_does_not_hold_up_the_first_epoch)
 {
     struct lab_pg *dying;
 
-    (void)state;
     lab = lab_new(3);
     dying = server_from_before(3, 0);
     dying->facts.run = PG_RUN_DYING;
@@ -506,13 +487,12 @@ static void test_what_is_left_of_a_server_does_not_hold_up_the_first_epoch(void 
     lab_until(lab, lab_somebody_serves, 20000);
 }
 
-static void test_a_primary_that_is_taken_over_is_never_called_a_replica(void **state)
+TEST(test_a_primary_that_is_taken_over_is_never_called_a_replica)
 {
     struct lab_node *node;
     struct pg_facts facts;
     struct ha_event event = {.kind = HA_EVENT_FACTS, .facts = &facts};
 
-    (void)state;
     running(1);
     node = lab_node(lab, 1);
     node->ha->callbacks.start_id = 0; /* Nobody heard of this server yet. */
@@ -535,12 +515,11 @@ static void test_a_primary_that_is_taken_over_is_never_called_a_replica(void **s
 
 /* --- The primary's node is gone. --- */
 
-static void test_when_the_primarys_node_is_gone_nobody_is_granted_before_the_wait(void **state)
+TEST(test_when_the_primarys_node_is_gone_nobody_is_granted_before_the_wait)
 {
     uint64_t old_deadline_ms;
     uint64_t gone_ms;
 
-    (void)state;
     running(3);
     old_deadline_ms = lab_node(lab, 1)->pg.deadline_ms;
     gone_ms = lab->now_ms;
@@ -559,14 +538,13 @@ static void test_when_the_primarys_node_is_gone_nobody_is_granted_before_the_wai
     assert_true(lab_node(lab, lab_primary(lab))->lease_from_ms >= old_deadline_ms);
 }
 
-static void test_a_voter_wakes_when_the_old_lease_ends_and_when_its_wait_ends(void **state)
+TEST(test_a_voter_wakes_when_the_old_lease_ends_and_when_its_wait_ends)
 {
     struct lab_node *node;
     uint64_t lease_end_ms;
     uint64_t wait_end_ms;
     uint32_t hits = 0;
 
-    (void)state;
     running(3);
     lab_power_off(lab, 1);
     lab_run(lab, TTL_MS * 3 / 4);
@@ -591,9 +569,8 @@ static bool first_grant_is_decided(const struct lab *any)
 
 /* It may still serve those that it served before there was a cluster. But its node, if it has lost
  * its Raft store, must be able to come and say that it has ended. */
-static void test_a_primary_from_before_is_waited_for_and_members_may_come(void **state)
+TEST(test_a_primary_from_before_is_waited_for_and_members_may_come)
 {
-    (void)state;
     lab = lab_new(3);
     (void)server_from_before(2, 1);
     (void)server_from_before(3, 1);
@@ -616,9 +593,8 @@ static bool first_revoke_is_decided(const struct lab *any)
     return lab_cluster(any)->phase == CLUSTER_REVOKED;
 }
 
-static void test_a_primary_from_before_that_falls_silent_is_named(void **state)
+TEST(test_a_primary_from_before_that_falls_silent_is_named)
 {
-    (void)state;
     lab = lab_new(3);
     (void)server_from_before(2, 1);
     (void)server_from_before(3, 1);
@@ -635,11 +611,10 @@ static void test_a_primary_from_before_that_falls_silent_is_named(void **state)
 }
 
 /* All nodes lose power; on the first one the system starts PostgreSQL before the daemon comes. */
-static void test_a_server_that_a_service_starts_after_a_power_cut_is_guarded_again(void **state)
+TEST(test_a_server_that_a_service_starts_after_a_power_cut_is_guarded_again)
 {
     uint64_t start_id;
 
-    (void)state;
     running(3);
     for (uint64_t id = 1; id <= 3; id++) {
         lab_power_off(lab, id);
@@ -655,11 +630,10 @@ static void test_a_server_that_a_service_starts_after_a_power_cut_is_guarded_aga
     assert_int_equal(lab_node(lab, 1)->pg.facts.start_id, start_id); /* It ran on. */
 }
 
-static void test_a_server_that_was_taken_over_outlives_its_guard_and_is_guarded_again(void **state)
+TEST(test_a_server_that_was_taken_over_outlives_its_guard_and_is_guarded_again)
 {
     uint64_t start_id;
 
-    (void)state;
     running(3);
     start_id = lab_node(lab, 1)->pg.facts.start_id;
     for (uint64_t again = 2; again <= 3; again++) {
@@ -671,9 +645,8 @@ static void test_a_server_that_was_taken_over_outlives_its_guard_and_is_guarded_
     assert_int_equal(lab_node(lab, 1)->pg.facts.start_id, start_id);
 }
 
-static void test_a_server_without_a_guard_is_ended_when_nobody_can_grant_it(void **state)
+TEST(test_a_server_without_a_guard_is_ended_when_nobody_can_grant_it)
 {
-    (void)state;
     running(3);
     lab_daemon_dies(lab, 2);
     lab_daemon_dies(lab, 3);
@@ -708,9 +681,8 @@ static void start_beside_another_primary(bool takes_connections)
     assert_int_equal(epoch(), 2);
 }
 
-static void test_a_server_that_is_started_beside_another_primary_is_ended(void **state)
+TEST(test_a_server_that_is_started_beside_another_primary_is_ended)
 {
-    (void)state;
     start_beside_another_primary(true);
 }
 
@@ -720,12 +692,11 @@ static bool third_node_serves(const struct lab *any)
 }
 
 /* It was told to follow the new primary, and had got nothing from it. */
-static void test_a_replica_that_somebody_made_writable_does_not_just_follow(void **state)
+TEST(test_a_replica_that_somebody_made_writable_does_not_just_follow)
 {
     struct lab_pg *pg;
     uint32_t copies;
 
-    (void)state;
     running(3);
     pg = &lab_node(lab, 1)->pg;
     lab_switchover(lab, 1, 1, 2, 7);
@@ -744,17 +715,14 @@ static void test_a_replica_that_somebody_made_writable_does_not_just_follow(void
 }
 
 /* All of them are taken, by clients that write. */
-static void test_the_same_server_is_ended_if_it_takes_no_connection(void **state)
+TEST(test_the_same_server_is_ended_if_it_takes_no_connection)
 {
-    (void)state;
     start_beside_another_primary(false);
 }
 
 /* Its daemon would have ended it by then. If that is dead too, nothing protects from it. */
-static void test_a_server_without_a_guard_does_not_block_the_cluster_when_its_node_is_lost(
-    void **state)
+TEST(test_a_server_without_a_guard_does_not_block_the_cluster_when_its_node_is_lost)
 {
-    (void)state;
     running(3);
     lab_guard_dies(lab, 1);
     lab_run(lab, 2 * LAB_STEP_MS); /* It says so, and has no time for more. */
@@ -764,9 +732,8 @@ static void test_a_server_without_a_guard_does_not_block_the_cluster_when_its_no
         lab_newest(lab, COMMAND_GRANT)->at_ms >= lab_newest(lab, COMMAND_REVOKE)->at_ms + TTL_MS);
 }
 
-static void test_a_failover_goes_before_a_server_without_a_guard(void **state)
+TEST(test_a_failover_goes_before_a_server_without_a_guard)
 {
-    (void)state;
     running(3);
     lab_ask(
         lab, 2,
@@ -790,11 +757,10 @@ static uint64_t append_revoke(struct ha *ha)
     return next;
 }
 
-static void test_a_newer_epoch_in_the_log_ends_a_grant_before_it_is_decided(void **state)
+TEST(test_a_newer_epoch_in_the_log_ends_a_grant_before_it_is_decided)
 {
     struct ha *ha;
 
-    (void)state;
     running(3);
     ha = lab_node(lab, lab_primary(lab))->ha;
     assert_true(ha_is_mine(ha));
@@ -803,13 +769,12 @@ static void test_a_newer_epoch_in_the_log_ends_a_grant_before_it_is_decided(void
 }
 
 /* A version that does not know a command must not miss the epoch in it. */
-static void test_a_command_of_a_newer_version_counts_until_it_is_skipped(void **state)
+TEST(test_a_command_of_a_newer_version_counts_until_it_is_skipped)
 {
     const struct command newer = {.kind = COMMAND_NONE, .epoch = 2};
     struct lab_node *primary;
     uint64_t index;
 
-    (void)state;
     running(3);
     primary = lab_node(lab, lab_primary(lab));
     index = ha_applied_index(primary->ha) + 1;
@@ -825,13 +790,12 @@ static void test_a_command_of_a_newer_version_counts_until_it_is_skipped(void **
     assert_int_equal(primary->update.notes[0].kind, HA_NOTE_UNKNOWN_COMMAND);
 }
 
-static void test_a_pledge_counts_from_when_it_is_on_disk(void **state)
+TEST(test_a_pledge_counts_from_when_it_is_on_disk)
 {
     struct ha_status status;
     uint64_t index;
     struct ha *ha;
 
-    (void)state;
     running(3);
     ha = lab_node(lab, 2)->ha;
     index = append_revoke(ha);
@@ -846,12 +810,11 @@ static void test_a_pledge_counts_from_when_it_is_on_disk(void **state)
 }
 
 /* Else its synchronous commits would be given up for those of a node that has less. */
-static void test_a_server_that_restarts_after_its_pledge_keeps_its_rank(void **state)
+TEST(test_a_server_that_restarts_after_its_pledge_keeps_its_rank)
 {
     uint64_t first;
     struct ha *ha;
 
-    (void)state;
     running(3);
     first = lab_primary(lab);
     lab_power_off(lab, first);
@@ -870,9 +833,8 @@ static void test_a_server_that_restarts_after_its_pledge_keeps_its_rank(void **s
     assert_int_equal(postgres_marker(ha), 2);
 }
 
-static void test_an_old_primary_that_comes_back_follows_the_new_one(void **state)
+TEST(test_an_old_primary_that_comes_back_follows_the_new_one)
 {
-    (void)state;
     running(3);
     lab_node(lab, 1)->cut = true;
     lab_until(lab, another_serves, 2 * TTL_MS);
@@ -883,10 +845,8 @@ static void test_an_old_primary_that_comes_back_follows_the_new_one(void **state
     assert_true(lab_node(lab, 1)->noted[HA_NOTE_DIVERGED] > 0); /* It wrote until its fence. */
 }
 
-static void test_a_paused_machine_that_wakes_stops_writing_at_the_first_word_of_the_others(
-    void **state)
+TEST(test_a_paused_machine_that_wakes_stops_writing_at_the_first_word_of_the_others)
 {
-    (void)state;
     /* Whenever it wakes between two statuses of the others: its next round asks for one. */
     for (uint64_t phase_ms = 0; phase_ms < TTL_MS / 5; phase_ms += 5 * LAB_STEP_MS) {
         running(3);
@@ -902,12 +862,11 @@ static void test_a_paused_machine_that_wakes_stops_writing_at_the_first_word_of_
     }
 }
 
-static void test_a_paused_machine_that_wakes_alone_does_not_trust_its_lease(void **state)
+TEST(test_a_paused_machine_that_wakes_alone_does_not_trust_its_lease)
 {
     struct lab_node *node;
     struct ha_health health;
 
-    (void)state;
     running(3);
     node = lab_node(lab, 1);
     node->cut = true;
@@ -921,11 +880,10 @@ static void test_a_paused_machine_that_wakes_alone_does_not_trust_its_lease(void
     assert_int_equal(node->pg.facts.run, PG_RUN_STOPPED);
 }
 
-static void test_a_wall_clock_that_is_set_costs_a_primary_nothing(void **state)
+TEST(test_a_wall_clock_that_is_set_costs_a_primary_nothing)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     node = lab_node(lab, 1);
     lab_pause_machine(lab, 1, TTL_MS / 4); /* Nobody suspects it yet. */
@@ -947,10 +905,8 @@ static bool third_is_told_to_follow(const struct lab *any)
     return any->nodes[2].pg.action.kind == PG_ACTION_FOLLOW;
 }
 
-static void test_what_an_old_upstream_still_sent_is_seen_when_nothing_comes_from_the_new_one(
-    void **state)
+TEST(test_what_an_old_upstream_still_sent_is_seen_when_nothing_comes_from_the_new_one)
 {
-    (void)state;
     running(3);
     lab_power_off(lab, 1);
     lab_until(lab, third_is_told_to_follow, 3 * TTL_MS);
@@ -963,9 +919,8 @@ static void test_what_an_old_upstream_still_sent_is_seen_when_nothing_comes_from
 }
 
 /* It has connected to a primary that was lost before anybody had WAL of it. */
-static void test_a_standby_forgets_the_timeline_of_a_primary_that_nobody_continues(void **state)
+TEST(test_a_standby_forgets_the_timeline_of_a_primary_that_nobody_continues)
 {
-    (void)state;
     running(3);
     lab->write_bytes = 0;
     lab_node(lab, 1)->settings.failover_priority = 2;
@@ -987,12 +942,11 @@ static bool second_is_promoted(const struct lab *any)
 }
 
 /* A hand-over cuts no standby, so restore_command brings the history of that timeline. */
-static void test_a_standby_forgets_a_lost_timeline_that_it_has_from_the_archive(void **state)
+TEST(test_a_standby_forgets_a_lost_timeline_that_it_has_from_the_archive)
 {
     struct lab_pg *pg;
     uint64_t starts;
 
-    (void)state;
     running(3);
     pg = &lab_node(lab, 3)->pg;
     starts = pg->start_count;
@@ -1012,11 +966,10 @@ static void test_a_standby_forgets_a_lost_timeline_that_it_has_from_the_archive(
 }
 
 /* After a standstill its daemon hears of PostgreSQL first, and of the later grants after that. */
-static void test_a_standby_on_a_later_timeline_of_ours_waits_for_that_grant(void **state)
+TEST(test_a_standby_on_a_later_timeline_of_ours_waits_for_that_grant)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     node = lab_node(lab, 3);
     node->pg.gets_no_wal = true;
@@ -1028,11 +981,10 @@ static void test_a_standby_on_a_later_timeline_of_ours_waits_for_that_grant(void
     assert_int_not_equal(node->noted[HA_NOTE_DIVERGED], 0); /* It was a copy of whole machines. */
 }
 
-static void test_no_grant_is_late_while_the_leader_is_not_heard(void **state)
+TEST(test_no_grant_is_late_while_the_leader_is_not_heard)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     node = lab_node(lab, 3);
     node->cut = true;
@@ -1048,12 +1000,11 @@ static void test_no_grant_is_late_while_the_leader_is_not_heard(void **state)
 }
 
 /* The server has been down for long, and its files are looked at only now. */
-static void test_a_new_daemon_waits_until_it_knows_where_wal_ends(void **state)
+TEST(test_a_new_daemon_waits_until_it_knows_where_wal_ends)
 {
     struct pg_position end;
     struct lab_pg *pg;
 
-    (void)state;
     running(3);
     pg = &lab_node(lab, 3)->pg;
     lab_daemon_dies(lab, 3);
@@ -1069,11 +1020,10 @@ static void test_a_new_daemon_waits_until_it_knows_where_wal_ends(void **state)
 }
 
 /* Two failovers within one restart point: the control files still name the first timeline. */
-static void test_a_standby_that_tells_an_old_timeline_is_not_taken_for_diverged(void **state)
+TEST(test_a_standby_that_tells_an_old_timeline_is_not_taken_for_diverged)
 {
     uint64_t second;
 
-    (void)state;
     running(3);
     lab_power_off(lab, 1);
     lab_until(lab, another_serves, 2 * TTL_MS);
@@ -1095,9 +1045,8 @@ static void test_a_standby_that_tells_an_old_timeline_is_not_taken_for_diverged(
 }
 
 /* It is heard again, and its server neither starts nor fails. */
-static void test_an_old_primary_that_hangs_is_not_waited_for_by_who_has_all_of_it(void **state)
+TEST(test_an_old_primary_that_hangs_is_not_waited_for_by_who_has_all_of_it)
 {
-    (void)state;
     running(3);
     lab->write_bytes = 0;
     lab_run(lab, 100);
@@ -1110,9 +1059,8 @@ static void test_an_old_primary_that_hangs_is_not_waited_for_by_who_has_all_of_i
     assert_true(lab_cluster(lab)->last.fenced); /* That it was heard is what fenced it. */
 }
 
-static void test_an_old_primary_that_has_more_is_waited_for(void **state)
+TEST(test_an_old_primary_that_has_more_is_waited_for)
 {
-    (void)state;
     running(3);
     lab_node(lab, 1)->cut = true; /* It writes until its fence. */
     lab_until(lab, first_server_is_stopped, 2 * TTL_MS);
@@ -1128,9 +1076,8 @@ static void test_an_old_primary_that_has_more_is_waited_for(void **state)
 }
 
 /* Its volume is full: it did not start as a primary, and as a standby it lets nobody in. */
-static void test_an_old_primary_that_cannot_tell_its_end_is_not_waited_for_long(void **state)
+TEST(test_an_old_primary_that_cannot_tell_its_end_is_not_waited_for_long)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 1000);
@@ -1141,11 +1088,10 @@ static void test_an_old_primary_that_cannot_tell_its_end_is_not_waited_for_long(
     assert_int_not_equal(lab_primary(lab), 1);
 }
 
-static void test_a_cut_that_ends_in_time_changes_nothing(void **state)
+TEST(test_a_cut_that_ends_in_time_changes_nothing)
 {
     uint32_t entries;
 
-    (void)state;
     running(3);
     entries = lab->log_count;
     lab_node(lab, 1)->cut = true;
@@ -1157,9 +1103,8 @@ static void test_a_cut_that_ends_in_time_changes_nothing(void **state)
     assert_int_equal(lab->log_count, entries);
 }
 
-static void test_a_primary_that_is_heard_but_hears_nothing_is_replaced(void **state)
+TEST(test_a_primary_that_is_heard_but_hears_nothing_is_replaced)
 {
-    (void)state;
     running(3);
     lab_node(lab, 1)->deaf = true;
     lab_run(lab, TTL_MS / 2 + 300);
@@ -1168,11 +1113,10 @@ static void test_a_primary_that_is_heard_but_hears_nothing_is_replaced(void **st
     assert_int_not_equal(lab_primary(lab), 1);
 }
 
-static void test_a_primary_serves_on_while_the_log_decides_nothing(void **state)
+TEST(test_a_primary_serves_on_while_the_log_decides_nothing)
 {
     const struct command waiting = {.kind = COMMAND_MEMBER_SET, .member = {.id = 3}};
 
-    (void)state;
     running(3);
     lab->log_stalled = true;
     lab_run(lab, 5000);
@@ -1188,11 +1132,10 @@ static void test_a_primary_serves_on_while_the_log_decides_nothing(void **state)
 }
 
 /* Suspected for a moment only: the others could not hear it, and now they do. */
-static void test_a_primary_that_still_serves_is_granted_again(void **state)
+TEST(test_a_primary_that_still_serves_is_granted_again)
 {
     uint64_t old_start;
 
-    (void)state;
     running(3);
     old_start = lab_node(lab, 1)->pg.facts.start_id;
     lab_node(lab, 1)->cut = true;
@@ -1207,11 +1150,10 @@ static void test_a_primary_that_still_serves_is_granted_again(void **state)
     lab_until(lab, lab_all_is_well, 3000);
 }
 
-static void test_after_a_power_cut_of_all_the_old_primary_goes_on_without_a_loss(void **state)
+TEST(test_after_a_power_cut_of_all_the_old_primary_goes_on_without_a_loss)
 {
     uint64_t end_lsn;
 
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 100);
@@ -1231,9 +1173,8 @@ static void test_after_a_power_cut_of_all_the_old_primary_goes_on_without_a_loss
 }
 
 /* Its PostgreSQL may have streamed on, and nobody asks it where its WAL ends (seed 3905590). */
-static void test_after_a_removal_a_primary_that_was_down_begins_a_timeline(void **state)
+TEST(test_after_a_removal_a_primary_that_was_down_begins_a_timeline)
 {
-    (void)state;
     running(3);
     lab->log[lab->log_count++] = (struct lab_entry){
         .term = lab->term,
@@ -1273,9 +1214,8 @@ static void power_cut_with_old_files(const struct lab_pg *old)
     }
 }
 
-static void test_a_last_primary_whose_files_were_rolled_back_gives_way(void **state)
+TEST(test_a_last_primary_whose_files_were_rolled_back_gives_way)
 {
-    (void)state;
     for (uint32_t is_of_epoch_before = 0; is_of_epoch_before <= 1; is_of_epoch_before++) {
         struct lab_pg old;
         uint64_t end_lsn;
@@ -1298,9 +1238,8 @@ static void test_a_last_primary_whose_files_were_rolled_back_gives_way(void **st
 }
 
 /* The leader stays up, and remembers only an older position of the standby (seed 3919781). */
-static void test_a_standby_that_was_heard_before_the_power_cut_has_not_told(void **state)
+TEST(test_a_standby_that_was_heard_before_the_power_cut_has_not_told)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 1000);
@@ -1317,11 +1256,10 @@ static void test_a_standby_that_was_heard_before_the_power_cut_has_not_told(void
 }
 
 /* The network has held up what the standby said while it still got WAL (seed 8581713). */
-static void test_a_late_status_of_a_standby_that_streams_tells_no_end(void **state)
+TEST(test_a_late_status_of_a_standby_that_streams_tells_no_end)
 {
     struct ha_message late;
 
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.stalled = true;
     late = catch_status(2, 3);
@@ -1340,12 +1278,11 @@ static void test_a_late_status_of_a_standby_that_streams_tells_no_end(void **sta
 }
 
 /* The primary has lost WAL, and the standbys have not yet replayed that far (seed 4233780). */
-static void test_a_standby_that_still_replays_has_not_told(void **state)
+TEST(test_a_standby_that_still_replays_has_not_told)
 {
     struct lab_pg *pg;
     uint64_t end_lsn;
 
-    (void)state;
     running(3);
     settle();
     pg = &lab_node(lab, 1)->pg;
@@ -1371,11 +1308,10 @@ static void test_a_standby_that_still_replays_has_not_told(void **state)
 }
 
 /* Somebody has put the files of a replica there. The one that has all is down (seed 3921744). */
-static void test_other_files_of_the_primary_make_no_standby_complete(void **state)
+TEST(test_other_files_of_the_primary_make_no_standby_complete)
 {
     struct lab_pg *pg;
 
-    (void)state;
     running(3);
     pg = &lab_node(lab, 1)->pg;
     lab_node(lab, 3)->pg.stalled = true;
@@ -1391,11 +1327,10 @@ static void test_other_files_of_the_primary_make_no_standby_complete(void **stat
 
 /* It streams again after a start in place, although its daemon has not heard of it (seed 3700230).
  */
-static void test_a_standby_that_has_missed_an_epoch_shows_old_files(void **state)
+TEST(test_a_standby_that_has_missed_an_epoch_shows_old_files)
 {
     struct lab_pg old;
 
-    (void)state;
     running(3);
     lab_node(lab, 2)->gets_no_log = true;
     lab_local(lab, 1, HA_LOCAL_RESTART, 7);
@@ -1411,11 +1346,10 @@ static void test_a_standby_that_has_missed_an_epoch_shows_old_files(void **state
         strstr(lab_newest(lab, COMMAND_REVOKE)->command.reason, "less WAL than a replica"));
 }
 
-static void test_it_gives_way_even_if_it_lacks_only_a_few_commits(void **state)
+TEST(test_it_gives_way_even_if_it_lacks_only_a_few_commits)
 {
     struct lab_pg old;
 
-    (void)state;
     running(3);
     settle();
     old = lab_node(lab, 1)->pg;
@@ -1427,11 +1361,10 @@ static void test_it_gives_way_even_if_it_lacks_only_a_few_commits(void **state)
 
 /* --- PostgreSQL alone. --- */
 
-static void test_when_postgres_dies_a_complete_standby_takes_over(void **state)
+TEST(test_when_postgres_dies_a_complete_standby_takes_over)
 {
     uint64_t died_ms;
 
-    (void)state;
     running(3);
     lab->write_bytes = 0;
     lab_run(lab, 1000);
@@ -1445,11 +1378,10 @@ static void test_when_postgres_dies_a_complete_standby_takes_over(void **state)
     lab_until(lab, lab_all_is_well, 5000);
 }
 
-static void test_when_postgres_dies_and_nobody_has_all_of_it_it_starts_in_place(void **state)
+TEST(test_when_postgres_dies_and_nobody_has_all_of_it_it_starts_in_place)
 {
     uint64_t died_ms;
 
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 1000);
@@ -1480,11 +1412,10 @@ static uint64_t dies_ahead_of_standbys(uint64_t bytes)
     return lab_node(lab, 1)->pg.lsn;
 }
 
-static void test_when_postgres_dies_a_standby_fetches_the_rest_and_takes_over(void **state)
+TEST(test_when_postgres_dies_a_standby_fetches_the_rest_and_takes_over)
 {
     const uint64_t end_lsn = dies_ahead_of_standbys(100000);
 
-    (void)state;
     lab_until(lab, another_serves, 1000);
     assert_int_not_equal(lab_primary(lab), 1);
     assert_true(lab_cluster(lab)->last.fenced);
@@ -1492,9 +1423,8 @@ static void test_when_postgres_dies_a_standby_fetches_the_rest_and_takes_over(vo
 }
 
 /* The pieces would not continue what it has. */
-static void test_a_standby_with_wal_of_its_own_fetches_nothing(void **state)
+TEST(test_a_standby_with_wal_of_its_own_fetches_nothing)
 {
-    (void)state;
     for (int forked = 0; forked <= 1; forked++) {
         const uint64_t end_lsn = dies_ahead_of_standbys(100000);
         struct lab_pg *pg = &lab_node(lab, 2)->pg;
@@ -1511,12 +1441,11 @@ static void test_a_standby_with_wal_of_its_own_fetches_nothing(void **state)
 }
 
 /* Nothing says that its WAL is that of this primary, even if the timeline has the same number. */
-static void test_a_standby_without_the_first_commit_of_the_epoch_fetches_nothing(void **state)
+TEST(test_a_standby_without_the_first_commit_of_the_epoch_fetches_nothing)
 {
     const uint64_t end_lsn = dies_ahead_of_standbys(100000);
     struct lab_pg *pg = &lab_node(lab, 2)->pg;
 
-    (void)state;
     lab_node(lab, 3)->pg.hangs = true; /* So the leader waits. */
     pg->facts.replay_paused = true;    /* It hears of the end first. */
     lab_run(lab, 200);
@@ -1527,17 +1456,15 @@ static void test_a_standby_without_the_first_commit_of_the_epoch_fetches_nothing
     assert_int_not_equal(pg->action.kind, PG_ACTION_FETCH);
 }
 
-static void test_much_wal_is_not_fetched_because_a_start_in_place_is_as_fast(void **state)
+TEST(test_much_wal_is_not_fetched_because_a_start_in_place_is_as_fast)
 {
-    (void)state;
     (void)dies_ahead_of_standbys(17 << 20);
     lab_until(lab, another_serves, 1000);
     assert_int_equal(lab_primary(lab), 1);
 }
 
-static void test_a_fetch_that_hangs_only_delays_the_start_in_place(void **state)
+TEST(test_a_fetch_that_hangs_only_delays_the_start_in_place)
 {
-    (void)state;
     (void)dies_ahead_of_standbys(100000);
     lab_node(lab, 2)->pg.hangs = lab_node(lab, 3)->pg.hangs = true;
     lab_run(lab, 1000);
@@ -1547,9 +1474,8 @@ static void test_a_fetch_that_hangs_only_delays_the_start_in_place(void **state)
 }
 
 /* No program can be started there: the limit of open files is reached, say. */
-static void test_a_dead_primary_whose_control_file_cannot_be_read_gives_way(void **state)
+TEST(test_a_dead_primary_whose_control_file_cannot_be_read_gives_way)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 1000);
@@ -1561,7 +1487,7 @@ static void test_a_dead_primary_whose_control_file_cannot_be_read_gives_way(void
 }
 
 /* Clients have the word of the first primary for rows that no other node has. */
-static void test_a_primary_that_dies_again_while_it_starts_is_tried_again(void **state)
+TEST(test_a_primary_that_dies_again_while_it_starts_is_tried_again)
 {
     static const struct {
         uint32_t start_deaths;
@@ -1572,7 +1498,6 @@ static void test_a_primary_that_dies_again_while_it_starts_is_tried_again(void *
         {3, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         running(3);
         lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
@@ -1586,10 +1511,8 @@ static void test_a_primary_that_dies_again_while_it_starts_is_tried_again(void *
 }
 
 /* Its node is about to exit, or could not start it: what the others lack is little. */
-static void test_when_postgres_dies_on_a_node_that_may_not_be_primary_another_takes_over(
-    void **state)
+TEST(test_when_postgres_dies_on_a_node_that_may_not_be_primary_another_takes_over)
 {
-    (void)state;
     for (int leaves = 0; leaves <= 1; leaves++) {
         running(3);
         lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
@@ -1608,9 +1531,8 @@ static void test_when_postgres_dies_on_a_node_that_may_not_be_primary_another_ta
 }
 
 /* 7 GB are more than 20 MB/s get through in 300 s. */
-static void test_a_start_that_would_take_too_long_is_not_begun(void **state)
+TEST(test_a_start_that_would_take_too_long_is_not_begun)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 1000);
@@ -1624,9 +1546,8 @@ static void test_a_start_that_would_take_too_long_is_not_begun(void **state)
     assert_true(lab_cluster(lab)->last.fenced);
 }
 
-static void test_a_long_start_is_begun_when_the_others_lack_too_much(void **state)
+TEST(test_a_long_start_is_begun_when_the_others_lack_too_much)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 11000); /* More than maximum_lag_on_failover. */
@@ -1637,9 +1558,8 @@ static void test_a_long_start_is_begun_when_the_others_lack_too_much(void **stat
     assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 1);
 }
 
-static void test_with_no_time_to_start_a_standby_takes_over_whatever_it_lacks(void **state)
+TEST(test_with_no_time_to_start_a_standby_takes_over_whatever_it_lacks)
 {
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.primary_start_timeout_ms = 0;
     settle();
@@ -1650,11 +1570,10 @@ static void test_with_no_time_to_start_a_standby_takes_over_whatever_it_lacks(vo
     assert_int_equal(lab_count(lab, COMMAND_REVOKE), 2);
 }
 
-static void test_a_restart_is_a_new_epoch_of_the_same_node(void **state)
+TEST(test_a_restart_is_a_new_epoch_of_the_same_node)
 {
     uint64_t old_start;
 
-    (void)state;
     running(3);
     old_start = lab_node(lab, 1)->pg.facts.start_id;
     lab_local(lab, 1, HA_LOCAL_RESTART, 7);
@@ -1666,9 +1585,8 @@ static void test_a_restart_is_a_new_epoch_of_the_same_node(void **state)
     assert_reply(1, 7, 200);
 }
 
-static void test_a_restart_is_told_as_one(void **state)
+TEST(test_a_restart_is_told_as_one)
 {
-    (void)state;
     running(3);
     lab_local(lab, 1, HA_LOCAL_RESTART, 7);
     lab_until(lab, is_handed_over, 1000);
@@ -1677,9 +1595,8 @@ static void test_a_restart_is_told_as_one(void **state)
     assert_string_equal(lab_node(lab, 1)->callbacks, "start primary, restart primary");
 }
 
-static void test_a_crash_that_is_mended_in_place_is_a_start(void **state)
+TEST(test_a_crash_that_is_mended_in_place_is_a_start)
 {
-    (void)state;
     running(1);
     lab_postgres_dies(lab, 1);
     lab_run(lab, 2 * LAB_STEP_MS);
@@ -1687,9 +1604,8 @@ static void test_a_crash_that_is_mended_in_place_is_a_start(void **state)
     assert_string_equal(lab_node(lab, 1)->callbacks, "start primary, start primary");
 }
 
-static void test_a_primary_that_crashed_and_lost_the_grant_is_told_that_it_is_demoted(void **state)
+TEST(test_a_primary_that_crashed_and_lost_the_grant_is_told_that_it_is_demoted)
 {
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.primary_start_timeout_ms = 0;
     settle();
@@ -1700,9 +1616,8 @@ static void test_a_primary_that_crashed_and_lost_the_grant_is_told_that_it_is_de
         lab_node(lab, 1)->callbacks, "start primary, role_change demoted, role_change replica");
 }
 
-static void test_who_loses_its_address_is_told_of_the_stop(void **state)
+TEST(test_who_loses_its_address_is_told_of_the_stop)
 {
-    (void)state;
     running(3);
     lab_switchover(lab, 2, 1, 3, 7);
     lab_until(lab, another_serves, 500);
@@ -1712,20 +1627,18 @@ static void test_who_loses_its_address_is_told_of_the_stop(void **state)
     assert_string_equal(lab_node(lab, 3)->callbacks, "start replica, role_change primary");
 }
 
-static void test_a_fenced_primary_that_stays_down_is_told_of_the_stop(void **state)
+TEST(test_a_fenced_primary_that_stays_down_is_told_of_the_stop)
 {
-    (void)state;
     running(3);
     lab_node(lab, 1)->cut = true;
     lab_until(lab, another_serves, 3 * TTL_MS);
     assert_string_equal(lab_node(lab, 1)->callbacks, "start primary, stop primary");
 }
 
-static void test_a_daemon_that_restarts_adopts_its_server(void **state)
+TEST(test_a_daemon_that_restarts_adopts_its_server)
 {
     uint64_t old_start;
 
-    (void)state;
     running(3);
     old_start = lab_node(lab, 1)->pg.facts.start_id;
     lab_daemon_dies(lab, 1);
@@ -1738,9 +1651,8 @@ static void test_a_daemon_that_restarts_adopts_its_server(void **state)
     assert_int_equal(lab_node(lab, 1)->noted[HA_NOTE_ADOPTED], 1);
 }
 
-static void test_a_server_that_somebody_else_has_started_gives_way_to_ours(void **state)
+TEST(test_a_server_that_somebody_else_has_started_gives_way_to_ours)
 {
-    (void)state;
     for (uint64_t id = 1; id <= 2; id++) { /* The primary; a replica. */
         running(3);
         lab_restart_by_hand(lab, id);
@@ -1749,9 +1661,8 @@ static void test_a_server_that_somebody_else_has_started_gives_way_to_ours(void 
     }
 }
 
-static void test_the_only_node_serves_again_after_a_restart_by_hand(void **state)
+TEST(test_the_only_node_serves_again_after_a_restart_by_hand)
 {
-    (void)state;
     running(1);
     lab_restart_by_hand(lab, 1);
     lab_until(lab, lab_somebody_serves, 3000);
@@ -1759,11 +1670,10 @@ static void test_the_only_node_serves_again_after_a_restart_by_hand(void **state
 }
 
 /* With the last one cut off: the primary has more than its status can tell. */
-static void test_a_standby_keeps_wal_for_the_readers_of_permanent_slots(void **state)
+TEST(test_a_standby_keeps_wal_for_the_readers_of_permanent_slots)
 {
     const struct pg_slots *slots;
 
-    (void)state;
     running(3);
     text_copy_cut(
         lab_node(lab, 1)->pg.facts.permanent_slots, PG_PERMANENT_SIZE,
@@ -1781,11 +1691,10 @@ static void test_a_standby_keeps_wal_for_the_readers_of_permanent_slots(void **s
 }
 
 /* Older settings may not name a slot that has to stay. */
-static void test_a_daemon_that_starts_touches_no_slot_before_it_has_read_its_log(void **state)
+TEST(test_a_daemon_that_starts_touches_no_slot_before_it_has_read_its_log)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     lab_switchover(lab, 2, 1, 2, 7);
     settle();
@@ -1814,9 +1723,8 @@ static uint64_t slot_absent_ms(uint64_t at, const char *member)
     return 0;
 }
 
-static void test_the_cluster_counts_for_how_long_a_member_is_absent(void **state)
+TEST(test_the_cluster_counts_for_how_long_a_member_is_absent)
 {
-    (void)state;
     running(3);
     lab_power_off(lab, 3);
     lab_run(lab, 60000);
@@ -1840,9 +1748,8 @@ static void test_the_cluster_counts_for_how_long_a_member_is_absent(void **state
 }
 
 /* It is consistent only with WAL from after its backup, and the primary has changed since. */
-static void test_a_node_restored_from_before_a_switchover_follows_the_new_primary(void **state)
+TEST(test_a_node_restored_from_before_a_switchover_follows_the_new_primary)
 {
-    (void)state;
     running(3);
     lab_power_off(lab, 3);
     lab_switchover(lab, 2, 1, 2, 7);
@@ -1853,9 +1760,8 @@ static void test_a_node_restored_from_before_a_switchover_follows_the_new_primar
 }
 
 /* Its role was renamed on the primary, and got its name back while this node was away. */
-static void test_a_replica_that_shuts_the_daemon_out_gets_the_wal_that_lets_it_in(void **state)
+TEST(test_a_replica_that_shuts_the_daemon_out_gets_the_wal_that_lets_it_in)
 {
-    (void)state;
     running(3);
     lab_node(lab, 1)->pg.shuts_out = true;
     lab_switchover(lab, 2, 1, 2, 7);
@@ -1884,7 +1790,7 @@ static bool first_has_failed(const struct lab *any)
     return any->nodes[0].ha->why_failed[0] != '\0';
 }
 
-static void test_a_node_that_cannot_be_rewound_is_cloned_if_that_is_allowed(void **state)
+TEST(test_a_node_that_cannot_be_rewound_is_cloned_if_that_is_allowed)
 {
     static const struct {
         bool after_failed_rewind;
@@ -1896,7 +1802,6 @@ static void test_a_node_that_cannot_be_rewound_is_cloned_if_that_is_allowed(void
         {false, true,  true },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct lab_node *node;
 
@@ -1932,9 +1837,8 @@ static bool third_serves(const struct lab *lab_)
 
 /* Nobody has heard of the timeline that it began. If the next primary began the same one, pg_rewind
  * would see no difference. */
-static void test_a_node_killed_right_after_its_promotion_is_rewound(void **state)
+TEST(test_a_node_killed_right_after_its_promotion_is_rewound)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.stalled = true;
     lab_power_off(lab, 1);
@@ -1951,11 +1855,10 @@ static void test_a_node_killed_right_after_its_promotion_is_rewound(void **state
 }
 
 /* It never accepts a connection, so nobody can ask it. */
-static void test_a_restored_backup_whose_wal_is_removed_is_cloned(void **state)
+TEST(test_a_restored_backup_whose_wal_is_removed_is_cloned)
 {
     struct lab_pg *pg;
 
-    (void)state;
     running(3);
     pg = &lab_node(lab, 3)->pg;
     lab_power_off(lab, 3);
@@ -1968,11 +1871,10 @@ static void test_a_restored_backup_whose_wal_is_removed_is_cloned(void **state)
 }
 
 /* The cluster was begun anew since, at a point in time, and counts its epochs from 1 again. */
-static void test_a_backup_with_epochs_that_have_not_been_is_cloned(void **state)
+TEST(test_a_backup_with_epochs_that_have_not_been_is_cloned)
 {
     struct lab_pg *pg;
 
-    (void)state;
     running(3);
     pg = &lab_node(lab, 3)->pg;
     lab_power_off(lab, 3);
@@ -1987,7 +1889,7 @@ static void test_a_backup_with_epochs_that_have_not_been_is_cloned(void **state)
 }
 
 /* The archive also has the WAL of a timeline that the cluster has left. */
-static void test_a_copy_that_the_archive_leads_astray_is_cloned(void **state)
+TEST(test_a_copy_that_the_archive_leads_astray_is_cloned)
 {
     static const struct {
         bool is_allowed;
@@ -1999,7 +1901,6 @@ static void test_a_copy_that_the_archive_leads_astray_is_cloned(void **state)
         {false, false, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct lab_pg *pg;
 
@@ -2029,11 +1930,10 @@ static void test_a_copy_that_the_archive_leads_astray_is_cloned(void **state)
 }
 
 /* Its only method restores a backup that does not fit. Each copy may take hours. */
-static void test_a_node_is_not_copied_for_ever(void **state)
+TEST(test_a_node_is_not_copied_for_ever)
 {
     uint32_t count;
 
-    (void)state;
     come_back_diverged(false, true);
     lab_node(lab, 1)->pg.brings_branch = true;
     lab_run(lab, 30000);
@@ -2049,9 +1949,8 @@ static void test_a_node_is_not_copied_for_ever(void **state)
 }
 
 /* Seed 4255076: after three of these, the next copy that was needed waited for four minutes. */
-static void test_a_copy_that_an_operator_asks_for_makes_no_pause_longer(void **state)
+TEST(test_a_copy_that_an_operator_asks_for_makes_no_pause_longer)
 {
-    (void)state;
     come_back_diverged(false, true);
     lab_node(lab, 1)->pg.brings_branch = true;
     lab_run(lab, 30000);
@@ -2084,9 +1983,8 @@ static void forget_clones(void)
     }
 }
 
-static void test_replicas_whose_wal_is_removed_are_cloned_one_after_the_other(void **state)
+TEST(test_replicas_whose_wal_is_removed_are_cloned_one_after_the_other)
 {
-    (void)state;
     running(4);
     forget_clones();
     for (uint64_t id = 1; id <= 4; id++) {
@@ -2114,11 +2012,10 @@ static uint64_t a_replica(void)
     return lab_primary(lab) == 1 ? 2 : 1;
 }
 
-static void test_a_replica_without_wal_is_not_cloned_in_a_circle(void **state)
+TEST(test_a_replica_without_wal_is_not_cloned_in_a_circle)
 {
     uint64_t id;
 
-    (void)state;
     running(3);
     forget_clones();
     id = a_replica();
@@ -2130,9 +2027,8 @@ static void test_a_replica_without_wal_is_not_cloned_in_a_circle(void **state)
         strstr(lab_node(lab, id)->ha->why_failed, "min, unless you run `pgbatonctl reinit`"));
 }
 
-static void test_a_replica_without_wal_is_left_alone_if_the_settings_say_so(void **state)
+TEST(test_a_replica_without_wal_is_left_alone_if_the_settings_say_so)
 {
-    (void)state;
     running(3);
     forget_clones();
     lab->dynamic.clone_without_wal = false;
@@ -2145,11 +2041,10 @@ static void test_a_replica_without_wal_is_left_alone_if_the_settings_say_so(void
 }
 
 /* Another start does not help, so the daemon looks for the reason. */
-static void test_a_replica_whose_files_are_damaged_is_cloned(void **state)
+TEST(test_a_replica_whose_files_are_damaged_is_cloned)
 {
     uint64_t id;
 
-    (void)state;
     running(3);
     forget_clones();
     id = a_replica();
@@ -2162,7 +2057,7 @@ static void test_a_replica_whose_files_are_damaged_is_cloned(void **state)
     assert_int_equal(epoch(), 1);
 }
 
-static void test_a_node_that_ends_is_not_cloned_if_that_loses_data_or_does_not_help(void **state)
+TEST(test_a_node_that_ends_is_not_cloned_if_that_loses_data_or_does_not_help)
 {
     static const struct {
         bool machine_at_fault;
@@ -2175,7 +2070,6 @@ static void test_a_node_that_ends_is_not_cloned_if_that_loses_data_or_does_not_h
         {false, false, true,  "`pgbatonctl reinit`"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct lab_node *node;
         uint64_t starts;
@@ -2209,9 +2103,8 @@ static void test_a_node_that_ends_is_not_cloned_if_that_loses_data_or_does_not_h
 }
 
 /* Else it would wait for hours when it is to be copied again some day. */
-static void test_copies_that_became_the_primary_are_not_counted_as_failures(void **state)
+TEST(test_copies_that_became_the_primary_are_not_counted_as_failures)
 {
-    (void)state;
     running(3);
     lab_node(lab, lab_primary(lab))->ha->supply.copy_count = 5;
     lab_run(lab, 1000);
@@ -2219,11 +2112,10 @@ static void test_copies_that_became_the_primary_are_not_counted_as_failures(void
 }
 
 /* Without its only replica a primary that is being stopped would end with commits of its own. */
-static void test_a_replica_does_not_restart_for_its_log_while_the_primary_is_moved(void **state)
+TEST(test_a_replica_does_not_restart_for_its_log_while_the_primary_is_moved)
 {
     struct ha *ha;
 
-    (void)state;
     running(3);
     lab_run(lab, 10000);
     ha = lab_node(lab, a_replica())->ha;
@@ -2235,12 +2127,11 @@ static void test_a_replica_does_not_restart_for_its_log_while_the_primary_is_mov
 
 /* Its log could tell nothing, and the restart for the usual one would end all its sessions again.
  */
-static void test_a_replica_that_somebody_stops_again_and_again_is_not_observed(void **state)
+TEST(test_a_replica_that_somebody_stops_again_and_again_is_not_observed)
 {
     struct lab_node *node;
     uint64_t starts;
 
-    (void)state;
     running(3);
     node = lab_node(lab, a_replica());
     starts = node->pg.start_count;
@@ -2254,9 +2145,8 @@ static void test_a_replica_that_somebody_stops_again_and_again_is_not_observed(v
 }
 
 /* Another program has its port, for example. */
-static void test_a_replica_that_failed_to_start_is_not_said_to_have_crashed(void **state)
+TEST(test_a_replica_that_failed_to_start_is_not_said_to_have_crashed)
 {
-    (void)state;
     for (int comes_up = 0; comes_up < 2; comes_up++) {
         struct findings found = {0};
         struct lab_node *node;
@@ -2279,11 +2169,10 @@ static void test_a_replica_that_failed_to_start_is_not_said_to_have_crashed(void
 }
 
 /* Its usual log may be what ends it. */
-static void test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primary(void **state)
+TEST(test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primary)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     node = lab_node(lab, a_replica());
     node->ha->facts.observed = true;
@@ -2294,11 +2183,10 @@ static void test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primar
 }
 
 /* The cluster before had an epoch 1 too, and this replica has not followed the new one yet. */
-static void test_wal_of_a_cluster_before_is_not_taken_for_that_of_a_new_epoch(void **state)
+TEST(test_wal_of_a_cluster_before_is_not_taken_for_that_of_a_new_epoch)
 {
     struct ha *ha;
 
-    (void)state;
     running(3);
     ha = lab_node(lab, a_replica())->ha;
     ha->cluster.history[0].parent = 1;
@@ -2326,11 +2214,10 @@ static bool all_is_well_without_a_fork(const struct lab *any)
     return lab_all_is_well(any);
 }
 
-static void test_a_replica_that_streams_and_may_not_follow_says_so_once_and_for_good(void **state)
+TEST(test_a_replica_that_streams_and_may_not_follow_says_so_once_and_for_good)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     node = lab_node(lab, a_replica());
     lab->dynamic.clone_diverged = node->ha->dynamic.clone_diverged = false;
@@ -2348,12 +2235,11 @@ static void test_a_replica_that_streams_and_may_not_follow_says_so_once_and_for_
 }
 
 /* By its position it would be the best one, and it lacks rows. */
-static void test_a_replica_with_wal_of_its_own_is_never_chosen_but_mended(void **state)
+TEST(test_a_replica_with_wal_of_its_own_is_never_chosen_but_mended)
 {
     struct lab_node *node;
     uint64_t primary;
 
-    (void)state;
     running(3);
     forget_clones();
     primary = lab_primary(lab);
@@ -2383,13 +2269,12 @@ static void test_a_replica_with_wal_of_its_own_is_never_chosen_but_mended(void *
 
 /* Its server followed the next primary while its daemon was away. So its record names the timeline
  * before, and it looked like a node that has nothing of its own. */
-static void test_a_replica_that_somebody_has_started_on_the_next_timeline_is_cloned(void **state)
+TEST(test_a_replica_that_somebody_has_started_on_the_next_timeline_is_cloned)
 {
     struct lab_node *node;
     const struct lab_pg *next;
     uint64_t primary;
 
-    (void)state;
     running(3);
     forget_clones();
     primary = lab_primary(lab);
@@ -2411,11 +2296,10 @@ static void test_a_replica_that_somebody_has_started_on_the_next_timeline_is_clo
 
 /* A base backup of the primary has the primary's record, so the two data directories have one id.
  */
-static void test_a_copy_of_the_primary_that_somebody_has_started_does_not_follow(void **state)
+TEST(test_a_copy_of_the_primary_that_somebody_has_started_does_not_follow)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     forget_clones();
     node = lab_node(lab, a_replica());
@@ -2434,7 +2318,7 @@ static void test_a_copy_of_the_primary_that_somebody_has_started_does_not_follow
 }
 
 /* WAL is gone after a power cut, or its disk is not mounted. */
-static void test_a_node_that_lost_files_gives_way_and_is_cloned_if_that_is_allowed(void **state)
+TEST(test_a_node_that_lost_files_gives_way_and_is_cloned_if_that_is_allowed)
 {
     static const struct {
         enum pg_lost lost;
@@ -2451,7 +2335,6 @@ static void test_a_node_that_lost_files_gives_way_and_is_cloned_if_that_is_allow
         {PG_LOST_DISK,  false, false, true,  false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct lab_node *node;
 
@@ -2475,12 +2358,11 @@ static void test_a_node_that_lost_files_gives_way_and_is_cloned_if_that_is_allow
 }
 
 /* A password that is wrong, a network that is cut. */
-static void test_a_replica_that_gets_nothing_is_unhealthy_but_never_cloned(void **state)
+TEST(test_a_replica_that_gets_nothing_is_unhealthy_but_never_cloned)
 {
     const uint64_t write_bytes = 1000;
     uint64_t id;
 
-    (void)state;
     running(3);
     forget_clones();
     id = a_replica();
@@ -2501,11 +2383,10 @@ static void test_a_replica_that_gets_nothing_is_unhealthy_but_never_cloned(void 
     assert_true(is_healthy_replica(id));
 }
 
-static void test_without_a_primary_replicas_go_on_serving_reads(void **state)
+TEST(test_without_a_primary_replicas_go_on_serving_reads)
 {
     uint64_t primary;
 
-    (void)state;
     running(3);
     primary = lab_primary(lab);
     lab_node(lab, a_replica())->settings.nofailover = true;
@@ -2529,11 +2410,10 @@ static void block_replay(uint64_t id)
     facts->replay_paused = facts->replay_blocked = true;
 }
 
-static void test_a_replica_whose_replay_is_blocked_is_started_again(void **state)
+TEST(test_a_replica_whose_replay_is_blocked_is_started_again)
 {
     uint64_t start_id;
 
-    (void)state;
     running(3);
     start_id = lab_node(lab, a_replica())->pg.facts.start_id;
     lab_node(lab, a_replica())->pg.facts.replay_paused = true; /* By hand: it stays. */
@@ -2551,9 +2431,8 @@ static bool a_standby_is_granted(const struct lab *any)
     return lab_cluster(any)->epoch == 2 && lab_cluster(any)->phase == CLUSTER_GRANTED;
 }
 
-static void test_a_grantee_whose_replay_is_blocked_is_started_again_first(void **state)
+TEST(test_a_grantee_whose_replay_is_blocked_is_started_again_first)
 {
-    (void)state;
     running(3);
     lab_power_off(lab, lab_primary(lab));
     lab_until(lab, a_standby_is_granted, 3 * TTL_MS);
@@ -2562,11 +2441,10 @@ static void test_a_grantee_whose_replay_is_blocked_is_started_again_first(void *
     assert_int_equal(epoch(), 2);
 }
 
-static void test_a_dead_daemon_ends_its_server_by_the_deadline(void **state)
+TEST(test_a_dead_daemon_ends_its_server_by_the_deadline)
 {
     uint64_t deadline_ms;
 
-    (void)state;
     running(3);
     deadline_ms = lab_node(lab, 1)->pg.deadline_ms;
     lab_daemon_dies(lab, 1);
@@ -2579,11 +2457,10 @@ static void test_a_dead_daemon_ends_its_server_by_the_deadline(void **state)
 
 /* --- What people ask for. --- */
 
-static void test_a_switchover_loses_nothing(void **state)
+TEST(test_a_switchover_loses_nothing)
 {
     const struct cluster_grant *grant;
 
-    (void)state;
     running(3);
     lab_switchover(lab, 2, 1, 3, 7);
     lab_until(lab, another_serves, 500);
@@ -2596,9 +2473,8 @@ static void test_a_switchover_loses_nothing(void **state)
     assert_int_equal(lab_node(lab, 1)->noted[HA_NOTE_DIVERGED], 0);
 }
 
-static void test_a_switchover_goes_to_nobody_who_has_more_than_the_primary_wrote(void **state)
+TEST(test_a_switchover_goes_to_nobody_who_has_more_than_the_primary_wrote)
 {
-    (void)state;
     running(2);
     lab_switchover(lab, 1, 1, 2, 7);
     lab_until(lab, first_server_stops, 100);
@@ -2609,10 +2485,8 @@ static void test_a_switchover_goes_to_nobody_who_has_more_than_the_primary_wrote
     assert_reply(1, 7, 503);
 }
 
-static void test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_new_epoch(
-    void **state)
+TEST(test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_new_epoch)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.stalled = true; /* It streams, and never gets the last of it. */
     lab_switchover(lab, 1, 1, 3, 7);
@@ -2625,9 +2499,8 @@ static void test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_
 }
 
 /* Its stream has ended just before the stop, or the replica above it has not passed on all WAL. */
-static void test_the_candidate_of_a_switchover_fetches_what_it_has_not_received(void **state)
+TEST(test_the_candidate_of_a_switchover_fetches_what_it_has_not_received)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.stalled = lab_node(lab, 3)->pg.fetches = true;
     lab_switchover(lab, 1, 1, 3, 7);
@@ -2636,9 +2509,8 @@ static void test_the_candidate_of_a_switchover_fetches_what_it_has_not_received(
     assert_int_equal(epoch(), 2);
 }
 
-static void test_after_a_planned_stop_a_fetch_that_has_failed_is_tried_again(void **state)
+TEST(test_after_a_planned_stop_a_fetch_that_has_failed_is_tried_again)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.stalled = true;
     lab_switchover(lab, 1, 1, 3, 7);
@@ -2655,9 +2527,8 @@ static bool first_node_prepares_its_stop(const struct lab *any)
     return any->nodes[0].pg.action.kind == PG_ACTION_PREPARE_STOP;
 }
 
-static void test_only_a_switchover_that_begins_makes_the_primary_log_in_elsewhere(void **state)
+TEST(test_only_a_switchover_that_begins_makes_the_primary_log_in_elsewhere)
 {
-    (void)state;
     for (int restarts = 0; restarts <= 1; restarts++) {
         struct lab_node *primary;
 
@@ -2678,9 +2549,8 @@ static void test_only_a_switchover_that_begins_makes_the_primary_log_in_elsewher
 }
 
 /* The other one can follow. */
-static void test_one_replica_that_could_not_log_in_again_holds_up_no_switchover(void **state)
+TEST(test_one_replica_that_could_not_log_in_again_holds_up_no_switchover)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.facts.stream_refused = true;
     lab_run(lab, 2000);
@@ -2689,11 +2559,10 @@ static void test_one_replica_that_could_not_log_in_again_holds_up_no_switchover(
 }
 
 /* Raft has the revocation on a majority of the disks. But the leader goes by what they tell it. */
-static void test_nobody_is_granted_before_a_majority_has_told_of_its_pledge(void **state)
+TEST(test_nobody_is_granted_before_a_majority_has_told_of_its_pledge)
 {
     struct ha *ha;
 
-    (void)state;
     running(3);
     ha = lab_node(lab, lab->leader)->ha;
     assert_true(cluster_apply(
@@ -2712,11 +2581,10 @@ static bool second_epoch_is_granted(const struct lab *any)
 
 /* Rule 11: the lease of the primary before may still run. No grantee says such a thing, and the
  * leader does not rely on that. */
-static void test_the_end_of_a_grantee_that_never_served_is_no_reason_to_hand_over(void **state)
+TEST(test_the_end_of_a_grantee_that_never_served_is_no_reason_to_hand_over)
 {
     struct ha *leader;
 
-    (void)state;
     running(3);
     lab_node(lab, 3)->ha->settings.failover_priority = 9;
     lab_node(lab, 3)->pg.promote_ms = 10 * TTL_MS;
@@ -2739,9 +2607,8 @@ static void test_the_end_of_a_grantee_that_never_served_is_no_reason_to_hand_ove
 }
 
 /* The stop then tells a position from the control file, and there may be commits behind it. */
-static void test_no_standby_takes_over_while_nobody_knows_where_the_wal_ends(void **state)
+TEST(test_no_standby_takes_over_while_nobody_knows_where_the_wal_ends)
 {
-    (void)state;
     running(3);
     lab_node(lab, 1)->pg.hides_end = true;
     lab_switchover(lab, 1, 1, 3, 7);
@@ -2750,9 +2617,8 @@ static void test_no_standby_takes_over_while_nobody_knows_where_the_wal_ends(voi
     assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
 }
 
-static void test_a_planned_stop_that_fails_is_made_harder_once(void **state)
+TEST(test_a_planned_stop_that_fails_is_made_harder_once)
 {
-    (void)state;
     running(3);
     lab->write_bytes = 0;
     lab_node(lab, 1)->pg.fails_to_stop = true;
@@ -2765,9 +2631,8 @@ static void test_a_planned_stop_that_fails_is_made_harder_once(void **state)
     assert_reply(2, 7, 200);
 }
 
-static void test_a_request_that_nobody_can_carry_out_is_answered(void **state)
+TEST(test_a_request_that_nobody_can_carry_out_is_answered)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->cut = true;
     lab_run(lab, TTL_MS); /* Till the primary knows. */
@@ -2779,12 +2644,10 @@ static void test_a_request_that_nobody_can_carry_out_is_answered(void **state)
     assert_int_equal(lab_cluster(lab)->request.kind, CLUSTER_REQUEST_NONE);
 }
 
-static void test_a_switchover_waits_for_a_candidate_that_has_to_read_its_identifier_again(
-    void **state)
+TEST(test_a_switchover_waits_for_a_candidate_that_has_to_read_its_identifier_again)
 {
     uint64_t *identifier;
 
-    (void)state;
     running(3);
     identifier = &lab_node(lab, 3)->pg.facts.system_identifier;
     *identifier = 0; /* Behind a rewind. */
@@ -2797,9 +2660,8 @@ static void test_a_switchover_waits_for_a_candidate_that_has_to_read_its_identif
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_a_switchover_waits_for_a_candidate_that_lags_too_much(void **state)
+TEST(test_a_switchover_waits_for_a_candidate_that_lags_too_much)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.stalled = true;
     lab->write_bytes = 20000;
@@ -2816,9 +2678,8 @@ static void test_a_switchover_waits_for_a_candidate_that_lags_too_much(void **st
 }
 
 /* Only who stops for it loses nothing by it. */
-static void test_a_switchover_that_has_not_begun_is_no_reason_to_lose_more(void **state)
+TEST(test_a_switchover_that_has_not_begun_is_no_reason_to_lose_more)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.upstream = 0;
     lab_run(lab, 11000);
@@ -2833,9 +2694,8 @@ static void test_a_switchover_that_has_not_begun_is_no_reason_to_lose_more(void 
 }
 
 /* Who was named lacks the last of it, the other one has it all, and nobody comes back. */
-static void test_a_switchover_whose_primary_is_lost_meanwhile_goes_to_who_has_all(void **state)
+TEST(test_a_switchover_whose_primary_is_lost_meanwhile_goes_to_who_has_all)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 500);
@@ -2849,9 +2709,8 @@ static void test_a_switchover_whose_primary_is_lost_meanwhile_goes_to_who_has_al
 }
 
 /* Nor is it handed back to a node that is not there. */
-static void test_a_switchover_whose_primary_is_lost_meanwhile_is_not_handed_back(void **state)
+TEST(test_a_switchover_whose_primary_is_lost_meanwhile_is_not_handed_back)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 500);
@@ -2863,9 +2722,8 @@ static void test_a_switchover_whose_primary_is_lost_meanwhile_is_not_handed_back
     assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 0);
 }
 
-static void test_a_failover_to_a_node_that_was_named_is_made_whatever_it_lacks(void **state)
+TEST(test_a_failover_to_a_node_that_was_named_is_made_whatever_it_lacks)
 {
-    (void)state;
     running(3);
     lab_node(lab, 3)->pg.upstream = 0;
     lab_run(lab, 11000);
@@ -2880,9 +2738,8 @@ static void test_a_failover_to_a_node_that_was_named_is_made_whatever_it_lacks(v
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_a_switchover_planned_for_later_decides_nothing_now(void **state)
+TEST(test_a_switchover_planned_for_later_decides_nothing_now)
 {
-    (void)state;
     running(3);
     lab_ask(
         lab, 1,
@@ -2905,9 +2762,8 @@ static void test_a_switchover_planned_for_later_decides_nothing_now(void **state
     assert_int_equal(lab_primary(lab), 2);
 }
 
-static void test_a_switchover_planned_for_later_begins_at_its_hour(void **state)
+TEST(test_a_switchover_planned_for_later_begins_at_its_hour)
 {
-    (void)state;
     running(3);
     lab_ask(
         lab, 1,
@@ -2927,9 +2783,8 @@ static void test_a_switchover_planned_for_later_begins_at_its_hour(void **state)
     assert_int_equal(lab_count(lab, COMMAND_HANDOVER), 1);
 }
 
-static void test_a_primary_that_leaves_hands_over(void **state)
+TEST(test_a_primary_that_leaves_hands_over)
 {
-    (void)state;
     running(3);
     lab_local(lab, 1, HA_LOCAL_LEAVE, 0);
     lab_until(lab, another_serves, 1000);
@@ -2939,12 +2794,11 @@ static void test_a_primary_that_leaves_hands_over(void **state)
     assert_true(lab_node(lab, 1)->left);
 }
 
-static void test_the_ttl_changes_in_two_steps(void **state)
+TEST(test_the_ttl_changes_in_two_steps)
 {
     const char *config = "{\"ttl\":4}";
     uint64_t beside_ms;
 
-    (void)state;
     running(3);
     lab->dynamic.ttl_ms = 4000;
     lab_ask(
@@ -2967,11 +2821,10 @@ static void test_the_ttl_changes_in_two_steps(void **state)
     assert_int_equal(epoch(), 1);
 }
 
-static void test_a_shorter_ttl_stands_alone_only_when_no_longer_lease_can_run(void **state)
+TEST(test_a_shorter_ttl_stands_alone_only_when_no_longer_lease_can_run)
 {
     const char *config = "{\"ttl\":1}";
 
-    (void)state;
     running(3);
     lab->dynamic.ttl_ms = 1000;
     lab_ask(
@@ -2993,11 +2846,10 @@ static void test_a_shorter_ttl_stands_alone_only_when_no_longer_lease_can_run(vo
 
 /* --- The grantee. --- */
 
-static void test_a_grantee_that_lost_wal_refuses(void **state)
+TEST(test_a_grantee_that_lost_wal_refuses)
 {
     uint64_t chosen;
 
-    (void)state;
     running(3);
     lab_power_off(lab, 1);
     lab_until(lab, second_grant_is_decided, 2 * TTL_MS);
@@ -3008,11 +2860,10 @@ static void test_a_grantee_that_lost_wal_refuses(void **state)
     assert_int_equal(lab_node(lab, chosen)->noted[HA_NOTE_REFUSES_GRANT], 1);
 }
 
-static void test_a_grantee_with_another_data_directory_refuses(void **state)
+TEST(test_a_grantee_with_another_data_directory_refuses)
 {
     uint64_t chosen;
 
-    (void)state;
     running(3);
     lab_power_off(lab, 1);
     lab_until(lab, second_grant_is_decided, 2 * TTL_MS);
@@ -3023,9 +2874,8 @@ static void test_a_grantee_with_another_data_directory_refuses(void **state)
     assert_int_equal(lab_node(lab, chosen)->noted[HA_NOTE_REFUSES_GRANT], 1);
 }
 
-static void test_a_grantee_that_fails_is_left_out(void **state)
+TEST(test_a_grantee_that_fails_is_left_out)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.fails_to_promote = true;
     lab_node(lab, 2)->settings.failover_priority = 2;
@@ -3041,9 +2891,8 @@ static void test_a_grantee_that_fails_is_left_out(void **state)
 }
 
 /* What may be lost is counted from the last epoch that served, not from the one that failed. */
-static void test_after_a_failed_grant_nobody_is_chosen_who_lacks_too_much(void **state)
+TEST(test_after_a_failed_grant_nobody_is_chosen_who_lacks_too_much)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.stalled = true;
     lab_run(lab, 11000); /* More than maximum_lag_on_failover. */
@@ -3075,9 +2924,8 @@ static void tell_late(void)
     }
 }
 
-static void test_a_position_that_comes_late_counts_all_the_same(void **state)
+TEST(test_a_position_that_comes_late_counts_all_the_same)
 {
-    (void)state;
     running(3);
     tell_late();
     lab_power_off(lab, 1);
@@ -3124,9 +2972,8 @@ static void assert_nobody_is_granted(void)
         "start \"n1\", the last primary, or run a failover with a candidate: "));
 }
 
-static void test_restarted_daemons_promote_no_stale_replica(void **state)
+TEST(test_restarted_daemons_promote_no_stale_replica)
 {
-    (void)state;
     running(3);
     fall_behind();
     lab_power_off(lab, 1);
@@ -3158,11 +3005,10 @@ static void check_power_cut(uint64_t maximum_lag_bytes)
     assert_nobody_is_granted();
 }
 
-static void test_after_a_power_cut_of_all_the_last_primary_is_waited_for(void **state)
+TEST(test_after_a_power_cut_of_all_the_last_primary_is_waited_for)
 {
     static const uint64_t limits[] = {0, 1u << 20, FAR_BYTES - (1u << 20)};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(limits); i++) {
         check_power_cut(limits[i]);
         lab_power_on(lab, 1);
@@ -3171,23 +3017,21 @@ static void test_after_a_power_cut_of_all_the_last_primary_is_waited_for(void **
     }
 }
 
-static void test_an_operator_may_give_up_the_last_primary(void **state)
+TEST(test_an_operator_may_give_up_the_last_primary)
 {
     const struct command failover = {
         .kind = COMMAND_REQUEST_SET,
         .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = 3},
     };
 
-    (void)state;
     check_power_cut(1u << 20);
     lab_ask(lab, 2, &failover);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_a_larger_limit_lets_a_replica_take_over(void **state)
+TEST(test_a_larger_limit_lets_a_replica_take_over)
 {
-    (void)state;
     check_power_cut(1u << 20);
     lab->dynamic.maximum_lag_bytes = 2 * FAR_BYTES;
     restart_daemon(2); /* They read it anew. */
@@ -3196,9 +3040,8 @@ static void test_a_larger_limit_lets_a_replica_take_over(void **state)
     assert_int_not_equal(lab_primary(lab), 1);
 }
 
-static void test_the_position_is_kept_as_exactly_as_the_limit_asks_for(void **state)
+TEST(test_the_position_is_kept_as_exactly_as_the_limit_asks_for)
 {
-    (void)state;
     running(3);
     lab->write_bytes = 1u << 12;
     lab_run(lab, 30000);
@@ -3211,13 +3054,12 @@ static void test_the_position_is_kept_as_exactly_as_the_limit_asks_for(void **st
 }
 
 /* A log that decides nothing would be full of them. */
-static void test_a_position_that_cannot_be_decided_is_proposed_once(void **state)
+TEST(test_a_position_that_cannot_be_decided_is_proposed_once)
 {
     const struct command waiting = {.kind = COMMAND_POSITION, .parent = 1};
     struct lab_node *leader;
     uint32_t count = 0;
 
-    (void)state;
     running(3);
     fall_behind();
     leader = lab_node(lab, 1);
@@ -3236,9 +3078,8 @@ static void test_a_position_that_cannot_be_decided_is_proposed_once(void **state
     assert_int_equal(count, 0);
 }
 
-static void test_the_only_grantee_tries_again_after_a_failure(void **state)
+TEST(test_the_only_grantee_tries_again_after_a_failure)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.fails_to_promote = true;
     lab_node(lab, 3)->settings.nofailover = true;
@@ -3266,9 +3107,8 @@ static uint32_t rests(const struct lab *any)
 }
 
 /* Where the primary is lost and the others fail at once, they must not take turns in a frenzy. */
-static void test_nodes_that_fail_at_once_wait_before_they_are_tried_again(void **state)
+TEST(test_nodes_that_fail_at_once_wait_before_they_are_tried_again)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.fails_to_promote = lab_node(lab, 3)->pg.fails_to_promote = true;
     lab_power_off(lab, 1);
@@ -3280,9 +3120,8 @@ static void test_nodes_that_fail_at_once_wait_before_they_are_tried_again(void *
 }
 
 /* The wait for a long lease goes by, and the one that fails would be the best again. */
-static void test_a_node_that_fails_does_not_keep_the_others_from_their_turn(void **state)
+TEST(test_a_node_that_fails_does_not_keep_the_others_from_their_turn)
 {
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.ttl_ms = 20000;
     settle();
@@ -3297,11 +3136,10 @@ static void test_a_node_that_fails_does_not_keep_the_others_from_their_turn(void
 }
 
 /* It answers nobody for a whole ttl, and without it there is no majority. */
-static void test_a_grant_outlives_the_wait_of_a_voter_that_restarts(void **state)
+TEST(test_a_grant_outlives_the_wait_of_a_voter_that_restarts)
 {
     uint64_t voter;
 
-    (void)state;
     running(3);
     lab_power_off(lab, 1);
     lab_until(lab, second_grant_is_decided, 4 * TTL_MS);
@@ -3312,9 +3150,8 @@ static void test_a_grant_outlives_the_wait_of_a_voter_that_restarts(void **state
     assert_int_equal(epoch(), 2);
 }
 
-static void test_a_grantee_whose_promotion_hangs_gives_up_in_time(void **state)
+TEST(test_a_grantee_whose_promotion_hangs_gives_up_in_time)
 {
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.primary_start_timeout_ms = 10000;
     settle();
@@ -3332,9 +3169,8 @@ static void test_a_grantee_whose_promotion_hangs_gives_up_in_time(void **state)
 }
 
 /* They were restarted, and tell where their WAL ends when they have replayed it. */
-static void test_replicas_with_a_delay_do_not_keep_the_cluster_without_a_primary(void **state)
+TEST(test_replicas_with_a_delay_do_not_keep_the_cluster_without_a_primary)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.delays_replay = lab_node(lab, 3)->pg.delays_replay = true;
     lab_node(lab, 3)->ha->settings.nofailover = true;
@@ -3348,9 +3184,8 @@ static void test_replicas_with_a_delay_do_not_keep_the_cluster_without_a_primary
 }
 
 /* Its server is in recovery when the daemon comes back, and not gone for that. */
-static void test_a_promotion_that_outlives_its_daemon_is_not_taken_for_gone(void **state)
+TEST(test_a_promotion_that_outlives_its_daemon_is_not_taken_for_gone)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->pg.promote_ms = 1650;
     lab_switchover(lab, 1, 1, 2, 7);
@@ -3375,11 +3210,10 @@ static void test_a_promotion_that_outlives_its_daemon_is_not_taken_for_gone(void
 }
 
 /* Rule 19. */
-static void test_a_daemon_that_applies_its_log_anew_does_nothing_about_old_entries(void **state)
+TEST(test_a_daemon_that_applies_its_log_anew_does_nothing_about_old_entries)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     lab_power_off(lab, 1);
     lab_until(lab, another_serves, 2 * TTL_MS);
@@ -3415,9 +3249,8 @@ static bool is_revoked_again(const struct lab *any)
 }
 
 /* Rule 34: replicas may have WAL of this epoch that its disk has lost (seed 3903092). */
-static void test_a_grantee_that_was_down_after_its_marker_needs_another_epoch(void **state)
+TEST(test_a_grantee_that_was_down_after_its_marker_needs_another_epoch)
 {
-    (void)state;
     lab = lab_new(3);
     lab_until(lab, first_node_has_a_marker, 10000);
     for (uint64_t id = 1; id <= 3; id++) {
@@ -3433,9 +3266,8 @@ static void test_a_grantee_that_was_down_after_its_marker_needs_another_epoch(vo
     lab_until(lab, lab_all_is_well, 10000);
 }
 
-static void test_so_does_one_that_was_down_during_its_start_in_place(void **state)
+TEST(test_so_does_one_that_was_down_during_its_start_in_place)
 {
-    (void)state;
     running(3);
     lab_local(lab, 1, HA_LOCAL_RESTART, 7);
     lab_until(lab, is_handed_over, 2000);
@@ -3455,11 +3287,10 @@ static void test_so_does_one_that_was_down_during_its_start_in_place(void **stat
 }
 
 /* Rule 14: the power went before it had SERVING on its own disk, and the others decided it. */
-static void test_a_grantee_that_does_not_know_that_it_served_does_not_start_again(void **state)
+TEST(test_a_grantee_that_does_not_know_that_it_served_does_not_start_again)
 {
     struct lab_node *grantee;
 
-    (void)state;
     running(3);
     lab_switchover(lab, 1, 1, 2, 7);
     lab_until(lab, is_handed_over, 2000);
@@ -3523,9 +3354,8 @@ static void make_witness(uint64_t id)
     lab_run(lab, TTL_MS);
 }
 
-static void test_before_the_first_epoch_members_come_in(void **state)
+TEST(test_before_the_first_epoch_members_come_in)
 {
-    (void)state;
     lab = lab_new(3);
     lab_power_off(lab, 1);
     make_witness(2);
@@ -3556,11 +3386,10 @@ static void has_data(uint64_t id, uint32_t timeline, uint64_t lsn, bool was_prim
 #define PAGES(n) ((n)*UINT64_C(8192) * 10)
 
 /* Later its target would mean that the node leaves the line of the cluster. */
-static void test_a_restored_backup_is_recovered_only_before_the_first_epoch(void **state)
+TEST(test_a_restored_backup_is_recovered_only_before_the_first_epoch)
 {
     const struct lab_pg *pg;
 
-    (void)state;
     lab = lab_new(3);
     pg = &lab_node(lab, 1)->pg;
     has_data(1, 1, PAGES(9), false);
@@ -3574,7 +3403,7 @@ static void test_a_restored_backup_is_recovered_only_before_the_first_epoch(void
     assert_int_equal(pg->recover_count, 1);
 }
 
-static void test_existing_data_waits_for_a_node_that_may_have_been_the_primary(void **state)
+TEST(test_existing_data_waits_for_a_node_that_may_have_been_the_primary)
 {
     static const struct {
         const char *what;
@@ -3613,7 +3442,6 @@ static void test_existing_data_waits_for_a_node_that_may_have_been_the_primary(v
          2},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         print_message("# %s\n", cases[i].what);
         lab = lab_new(3);
@@ -3640,9 +3468,8 @@ static void test_existing_data_waits_for_a_node_that_may_have_been_the_primary(v
     }
 }
 
-static void test_existing_data_that_were_reset_are_chosen_only_without_replicas(void **state)
+TEST(test_existing_data_that_were_reset_are_chosen_only_without_replicas)
 {
-    (void)state;
     for (uint64_t with_data = 1; with_data <= 2; with_data++) {
         lab = lab_new(3);
         for (uint64_t id = 1; id <= with_data; id++) {
@@ -3654,9 +3481,8 @@ static void test_existing_data_that_were_reset_are_chosen_only_without_replicas(
     }
 }
 
-static void test_a_single_server_waits_a_moment_for_a_member_that_it_has_not_heard(void **state)
+TEST(test_a_single_server_waits_a_moment_for_a_member_that_it_has_not_heard)
 {
-    (void)state;
     lab = lab_new(3);
     has_data(2, 1, PAGES(9), true);
     lab_node(lab, 2)->parted = 1U << 3;
@@ -3670,9 +3496,8 @@ static void test_a_single_server_waits_a_moment_for_a_member_that_it_has_not_hea
 }
 
 /* A promotion would empty its unlogged tables. But a node that is not heard may be its replica. */
-static void test_a_single_server_that_was_shut_down_goes_on_as_it_is(void **state)
+TEST(test_a_single_server_that_was_shut_down_goes_on_as_it_is)
 {
-    (void)state;
     for (uint32_t missing = 0; missing <= 1; missing++) {
         lab = lab_new(3);
         has_data(1, 1, PAGES(9), true);
@@ -3684,9 +3509,8 @@ static void test_a_single_server_that_was_shut_down_goes_on_as_it_is(void **stat
     }
 }
 
-static void test_a_new_database_gives_way_to_data_that_come_in_time(void **state)
+TEST(test_a_new_database_gives_way_to_data_that_come_in_time)
 {
-    (void)state;
     lab = lab_new(3);
     lab_daemon_dies(lab, 3);
     lab_until(lab, somebody_initialises, 20000);
@@ -3699,9 +3523,8 @@ static void test_a_new_database_gives_way_to_data_that_come_in_time(void **state
 }
 
 /* The stores of all nodes are lost, and the only database left may not be what people want. */
-static void test_no_new_cluster_is_made_beside_forked_data(void **state)
+TEST(test_no_new_cluster_is_made_beside_forked_data)
 {
-    (void)state;
     lab = lab_new(3);
     has_data(1, 1, PAGES(9), false);
     lab_node(lab, 1)->pg.facts.record.forked = true;
@@ -3714,12 +3537,11 @@ static void test_no_new_cluster_is_made_beside_forked_data(void **state)
 }
 
 /* Only its control file shows this. It never pledges, so a request for it must not wait. */
-static void test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_take_over(void **state)
+TEST(test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_take_over)
 {
     struct lab_node *node;
     struct ha_status status;
 
-    (void)state;
     running(3);
     node = lab_node(lab, a_replica());
     lab_node(lab, 6 - lab_primary(lab) - node->id)->ha->settings.nofailover = true;
@@ -3736,11 +3558,10 @@ static void test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_tak
 }
 
 /* They remove the record in the data directory. */
-static void test_an_operator_may_go_on_with_forked_data(void **state)
+TEST(test_an_operator_may_go_on_with_forked_data)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     node = lab_node(lab, a_replica());
     lab_power_off(lab, lab_primary(lab));
@@ -3760,9 +3581,8 @@ static void test_an_operator_may_go_on_with_forked_data(void **state)
     assert_int_equal(lab_primary(lab), node->id);
 }
 
-static void test_an_operator_names_the_first_primary_if_the_last_one_is_lost(void **state)
+TEST(test_an_operator_names_the_first_primary_if_the_last_one_is_lost)
 {
-    (void)state;
     lab = lab_new(3);
     has_data(1, 1, PAGES(9), true);
     has_data(2, 1, PAGES(5), false);
@@ -3780,7 +3600,7 @@ static void test_an_operator_names_the_first_primary_if_the_last_one_is_lost(voi
 }
 
 /* The first node leads first. */
-static void test_the_cluster_begins_with_the_configuration_of_whoever_has_one(void **state)
+TEST(test_the_cluster_begins_with_the_configuration_of_whoever_has_one)
 {
     static const struct {
         const char *configs[3];
@@ -3793,7 +3613,6 @@ static void test_the_cluster_begins_with_the_configuration_of_whoever_has_one(vo
         {{NULL, NULL, NULL},          true,  "{}"         },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         lab = lab_new(3);
         for (uint64_t id = 1; id <= 3; id++) {
@@ -3808,12 +3627,11 @@ static void test_the_cluster_begins_with_the_configuration_of_whoever_has_one(vo
 }
 
 /* The node with the data is not the one that leads first. */
-static void test_only_a_cluster_without_data_begins_with_the_new_configuration(void **state)
+TEST(test_only_a_cluster_without_data_begins_with_the_new_configuration)
 {
     static const char safe[] = "{\"ttl\":2,\"strict_reads\":true}";
     static const char kept[] = "{\"ttl\":2,\"strict_reads\":false}";
 
-    (void)state;
     for (int is_new = 0; is_new <= 1; is_new++) {
         lab = lab_new(3);
         if (!is_new) {
@@ -3831,7 +3649,7 @@ static void test_only_a_cluster_without_data_begins_with_the_new_configuration(v
 }
 
 /* Node 1 leads first. The last primary is node 3, and node 2 has more WAL than node 1. */
-static void test_a_cluster_without_stores_takes_the_configuration_of_the_newest_data(void **state)
+TEST(test_a_cluster_without_stores_takes_the_configuration_of_the_newest_data)
 {
     static const char *const copies[] = {"{\"n\":1}", "{\"n\":2}", "{\"n\":3}"};
     static const struct {
@@ -3849,7 +3667,6 @@ static void test_a_cluster_without_stores_takes_the_configuration_of_the_newest_
         {"ood", 0}
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         lab = lab_new(3);
         for (uint64_t id = 1; id <= 3; id++) {
@@ -3872,7 +3689,7 @@ static void test_a_cluster_without_stores_takes_the_configuration_of_the_newest_
     }
 }
 
-static void test_a_node_with_the_name_or_address_of_a_member_is_refused(void **state)
+TEST(test_a_node_with_the_name_or_address_of_a_member_is_refused)
 {
     static const struct {
         struct cluster_member member;
@@ -3886,7 +3703,6 @@ static void test_a_node_with_the_name_or_address_of_a_member_is_refused(void **s
         {{.name = "n9", .witness = true},                         ""      },
     };
 
-    (void)state;
     running(3);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         lab->visitor = (struct ha_stranger){.id = 77 + i, .empty = true};
@@ -3912,9 +3728,8 @@ static void lose_only_primary(void)
     assert_int_equal(membership_changes(), 0);
 }
 
-static void test_a_learner_gets_a_vote_unless_its_settings_forbid_it(void **state)
+TEST(test_a_learner_gets_a_vote_unless_its_settings_forbid_it)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->is_learner = true;
     lab_node(lab, 3)->is_learner = true;
@@ -3927,9 +3742,8 @@ static void test_a_learner_gets_a_vote_unless_its_settings_forbid_it(void **stat
 }
 
 /* With failsafe_mode it may need no other's answer, and the mode may be on for it alone. */
-static void test_the_membership_stays_while_a_failsafe_lease_may_run(void **state)
+TEST(test_the_membership_stays_while_a_failsafe_lease_may_run)
 {
-    (void)state;
     lose_only_primary();
     lab_node(lab, 3)->lost_its_store = true;
     lab_run(lab, 5 * TTL_MS);
@@ -3941,9 +3755,8 @@ static void test_the_membership_stays_while_a_failsafe_lease_may_run(void **stat
     assert_true(membership_changes() > 0);
 }
 
-static void test_a_failsafe_lease_ends_when_one_that_runs_postgresql_has_pledged(void **state)
+TEST(test_a_failsafe_lease_ends_when_one_that_runs_postgresql_has_pledged)
 {
-    (void)state;
     running(3);
     assert_int_equal(lab_primary(lab), 1);
     make_witness(2);
@@ -3959,9 +3772,8 @@ static void test_a_failsafe_lease_ends_when_one_that_runs_postgresql_has_pledged
 }
 
 /* Its PostgreSQL would be none that the primary's failsafe quorum needs. */
-static void test_a_witness_is_none_any_more_when_the_primary_has_decided_it(void **state)
+TEST(test_a_witness_is_none_any_more_when_the_primary_has_decided_it)
 {
-    (void)state;
     lose_only_primary();
     lab_power_off(lab, 3);
     lab_node(lab, 3)->settings.witness = false;
@@ -3978,9 +3790,8 @@ static void test_a_witness_is_none_any_more_when_the_primary_has_decided_it(void
 
 /* Three witnesses are a majority, and do not hear the primary; its standby answers it until it gets
  * to know of the revocation, and can pledge at once, for it does not stream. */
-static void test_a_grantee_takes_no_lease_before_its_own_wait_is_over(void **state)
+TEST(test_a_grantee_takes_no_lease_before_its_own_wait_is_over)
 {
-    (void)state;
     lab = lab_new(5);
     lab->dynamic.failsafe_mode = true;
     settle();
@@ -3997,9 +3808,8 @@ static void test_a_grantee_takes_no_lease_before_its_own_wait_is_over(void **sta
     assert_int_equal(lab_primary(lab), 5);
 }
 
-static void test_a_store_that_the_membership_does_not_mean_answers_no_round(void **state)
+TEST(test_a_store_that_the_membership_does_not_mean_answers_no_round)
 {
-    (void)state;
     running(3);
     lab_node(lab, 2)->unnamed = true;
     lab_run(lab, TTL_MS);
@@ -4010,11 +3820,10 @@ static void test_a_store_that_the_membership_does_not_mean_answers_no_round(void
 }
 
 /* It gets the log from its beginning, and may be the primary that the end of the log names. */
-static void test_a_node_with_an_empty_store_does_nothing_before_it_has_the_log(void **state)
+TEST(test_a_node_with_an_empty_store_does_nothing_before_it_has_the_log)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     node = lab_node(lab, 3);
     node->unnamed = true;
@@ -4027,11 +3836,10 @@ static void test_a_node_with_an_empty_store_does_nothing_before_it_has_the_log(v
 }
 
 /* Who is taken in while a failsafe lease runs was not asked for it, and may be the next grantee. */
-static void test_a_node_that_becomes_a_member_waits_like_one_that_starts(void **state)
+TEST(test_a_node_that_becomes_a_member_waits_like_one_that_starts)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3);
     node = lab_node(lab, 3);
     node->unnamed = true;
@@ -4043,32 +3851,29 @@ static void test_a_node_that_becomes_a_member_waits_like_one_that_starts(void **
     assert_in_range(rounds_wait_left(node->ha), TTL_MS, 2 * TTL_MS);
 }
 
-static void test_a_failsafe_quorum_needs_who_is_not_removed_yet(void **state)
+TEST(test_a_failsafe_quorum_needs_who_is_not_removed_yet)
 {
-    (void)state;
     assert_true(lasts_alone(2, NULL));
     assert_false(lasts_alone(3, NULL));
 }
 
 /* Another node may have applied it, and have granted the witness that was one. */
-static void test_a_failsafe_quorum_needs_a_witness_that_begins_to_run_postgresql(void **state)
+TEST(test_a_failsafe_quorum_needs_a_witness_that_begins_to_run_postgresql)
 {
     struct command server = {.kind = COMMAND_MEMBER_SET, .node = 2, .member = {.id = 2}};
 
-    (void)state;
     assert_false(lasts_alone(2, &server));
     server.member.witness = true;
     assert_true(lasts_alone(2, &server));
 }
 
 /* The answer waited in the socket while the machine was paused. */
-static void test_a_round_from_before_the_pause_does_not_renew_the_guard(void **state)
+TEST(test_a_round_from_before_the_pause_does_not_renew_the_guard)
 {
     static struct ha_message answer;
     struct lab_node *primary;
     struct ha_event event = {.kind = HA_EVENT_TICK};
 
-    (void)state;
     running(3);
     primary = lab_node(lab, 1);
     for (int64_t jump_ms = 0; jump_ms <= 5000; jump_ms += 5000) {
@@ -4121,21 +3926,19 @@ static enum pg_action_kind begun_after_jump(uint64_t jump_ms)
     return node->update.action != NULL ? node->update.action->kind : PG_ACTION_NONE;
 }
 
-static void test_a_grantee_that_was_paused_starts_nothing_by_an_old_answer(void **state)
+TEST(test_a_grantee_that_was_paused_starts_nothing_by_an_old_answer)
 {
-    (void)state;
     assert_int_equal(begun_after_jump(0), PG_ACTION_PROMOTE);
     assert_int_equal(begun_after_jump(5000), PG_ACTION_NONE);
 }
 
 /* It has found the grant in its log, whatever it is doing. */
-static void test_a_primary_that_reads_of_its_successor_stops_at_once(void **state)
+TEST(test_a_primary_that_reads_of_its_successor_stops_at_once)
 {
     const struct command grant = {.kind = COMMAND_GRANT, .epoch = 2, .node = 2};
     struct lab_node *primary;
     uint64_t index;
 
-    (void)state;
     running(3);
     primary = lab_node(lab, 1);
     primary->pg.prepare_ms = 60000;
@@ -4154,9 +3957,8 @@ static void test_a_primary_that_reads_of_its_successor_stops_at_once(void **stat
 }
 
 /* Seed 7204106. Raft has dropped the others, and the member table still has them. */
-static void test_a_primary_that_was_down_and_goes_on_alone_begins_a_timeline(void **state)
+TEST(test_a_primary_that_was_down_and_goes_on_alone_begins_a_timeline)
 {
-    (void)state;
     running(3);
     for (uint64_t id = 1; id <= 3; id++) {
         lab_power_off(lab, id);
@@ -4187,9 +3989,8 @@ static struct lab_pg *begin_to_rewind_third(void)
 }
 
 /* pg_rewind also copies WAL that the primary has not synced yet. */
-static void test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends(void **state)
+TEST(test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends)
 {
-    (void)state;
     begin_to_rewind_third()->action_ends_ms += 20000;
     lab_node(lab, 2)->pg.stalled = true;
     lab_run(lab, 100);
@@ -4200,9 +4001,8 @@ static void test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends(vo
     assert_true(lab_cluster(lab)->last.served_at.timeline > 1);
 }
 
-static void test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_back(void **state)
+TEST(test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_back)
 {
-    (void)state;
     for (uint32_t is_ahead = 0; is_ahead <= 1; is_ahead++) {
         struct lab_pg *pg = begin_to_rewind_third();
 
@@ -4220,11 +4020,10 @@ static void test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_bac
     }
 }
 
-static void test_a_standby_that_is_not_consistent_yet_gets_new_settings(void **state)
+TEST(test_a_standby_that_is_not_consistent_yet_gets_new_settings)
 {
     struct lab_pg *pg = begin_to_rewind_third();
 
-    (void)state;
     pg->needs_wal = pg->stalled = true;
     lab_run(lab, 1000);
     assert_int_equal(pg->facts.run, PG_RUN_STARTING);
@@ -4234,12 +4033,11 @@ static void test_a_standby_that_is_not_consistent_yet_gets_new_settings(void **s
 }
 
 /* The daemon of the successor was restarted, and nobody tells it what is decided (seed 7492035). */
-static void test_a_paused_machine_that_wakes_gives_way_to_any_newer_writable_server(void **state)
+TEST(test_a_paused_machine_that_wakes_gives_way_to_any_newer_writable_server)
 {
     struct ha *ha;
     struct ha_message message = {.kind = HA_MESSAGE_STATUS, .from = 2};
 
-    (void)state;
     running(3);
     ha = lab_node(lab, 1)->ha;
     message.status = *ha_known_status(ha, 2);
@@ -4256,12 +4054,11 @@ static void test_a_paused_machine_that_wakes_gives_way_to_any_newer_writable_ser
 
 /* A fast stop waits for before_stop and for the guard, and clients write meanwhile (seed 9318592).
  */
-static void test_a_paused_machine_that_wakes_does_not_wait_for_its_fast_stop(void **state)
+TEST(test_a_paused_machine_that_wakes_does_not_wait_for_its_fast_stop)
 {
     struct lab_node *node;
     struct ha_message message = {.kind = HA_MESSAGE_STATUS, .from = 2};
 
-    (void)state;
     running(3);
     node = lab_node(lab, 1);
     node->pg.stop_ms = 5000;
@@ -4274,210 +4071,4 @@ static void test_a_paused_machine_that_wakes_does_not_wait_for_its_fast_stop(voi
     status_receive(node->ha, &message);
     lab_step(lab);
     assert_int_equal(node->ha->action.stop, PG_STOP_KILL);
-}
-
-#define TEST(name) cmocka_unit_test(name)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_grant_that_went_on_in_place_hides_no_lag),
-        TEST(test_exactly_one_node_initialises_the_cluster),
-        TEST(test_an_initdb_that_was_cut_off_is_made_again),
-        TEST(test_an_initdb_that_failed_is_tried_again),
-        TEST(test_if_no_node_can_make_the_cluster_each_one_says_why),
-        TEST(test_who_was_to_initialise_and_comes_too_late_follows),
-        TEST(test_a_node_alone_is_a_cluster),
-        TEST(test_clusters_of_two_and_of_five_form),
-        TEST(test_in_peace_nothing_is_written_to_the_log),
-        TEST(test_a_status_is_sent_at_once_when_something_changes_and_only_then),
-        TEST(test_news_that_comes_just_after_a_status_leaves_a_moment_later),
-        TEST(test_a_late_status_of_an_earlier_start_is_not_believed),
-        TEST(test_a_daemon_whose_clock_was_set_back_is_heard_when_its_last_start_is_silent),
-        TEST(test_data_of_another_cluster_is_left_alone),
-        TEST(test_a_primary_with_data_of_another_cluster_ends_at_once),
-        TEST(test_a_new_database_gives_way_to_data_that_come_in_time),
-        TEST(test_nobody_is_granted_while_a_primary_without_a_daemon_is_streamed_from),
-        TEST(test_nobody_is_granted_before_each_server_has_told_what_it_is),
-        TEST(test_what_is_left_of_a_server_does_not_hold_up_the_first_epoch),
-        TEST(test_a_primary_that_is_taken_over_is_never_called_a_replica),
-        TEST(test_when_the_primarys_node_is_gone_nobody_is_granted_before_the_wait),
-        TEST(test_a_voter_wakes_when_the_old_lease_ends_and_when_its_wait_ends),
-        TEST(test_a_primary_from_before_that_falls_silent_is_named),
-        TEST(test_a_primary_from_before_is_waited_for_and_members_may_come),
-        TEST(test_a_server_that_a_service_starts_after_a_power_cut_is_guarded_again),
-        TEST(test_a_server_that_was_taken_over_outlives_its_guard_and_is_guarded_again),
-        TEST(test_a_server_without_a_guard_is_ended_when_nobody_can_grant_it),
-        TEST(test_a_server_that_is_started_beside_another_primary_is_ended),
-        TEST(test_a_replica_that_somebody_made_writable_does_not_just_follow),
-        TEST(test_the_same_server_is_ended_if_it_takes_no_connection),
-        TEST(test_a_server_without_a_guard_does_not_block_the_cluster_when_its_node_is_lost),
-        TEST(test_a_failover_goes_before_a_server_without_a_guard),
-        TEST(test_a_newer_epoch_in_the_log_ends_a_grant_before_it_is_decided),
-        TEST(test_a_command_of_a_newer_version_counts_until_it_is_skipped),
-        TEST(test_a_pledge_counts_from_when_it_is_on_disk),
-        TEST(test_a_server_that_restarts_after_its_pledge_keeps_its_rank),
-        TEST(test_an_old_primary_that_comes_back_follows_the_new_one),
-        TEST(test_a_paused_machine_that_wakes_stops_writing_at_the_first_word_of_the_others),
-        TEST(test_a_paused_machine_that_wakes_alone_does_not_trust_its_lease),
-        TEST(test_a_wall_clock_that_is_set_costs_a_primary_nothing),
-        TEST(test_what_an_old_upstream_still_sent_is_seen_when_nothing_comes_from_the_new_one),
-        TEST(test_a_standby_forgets_the_timeline_of_a_primary_that_nobody_continues),
-        TEST(test_a_standby_forgets_a_lost_timeline_that_it_has_from_the_archive),
-        TEST(test_a_standby_on_a_later_timeline_of_ours_waits_for_that_grant),
-        TEST(test_no_grant_is_late_while_the_leader_is_not_heard),
-        TEST(test_a_new_daemon_waits_until_it_knows_where_wal_ends),
-        TEST(test_a_standby_that_tells_an_old_timeline_is_not_taken_for_diverged),
-        TEST(test_an_old_primary_that_hangs_is_not_waited_for_by_who_has_all_of_it),
-        TEST(test_an_old_primary_that_has_more_is_waited_for),
-        TEST(test_an_old_primary_that_cannot_tell_its_end_is_not_waited_for_long),
-        TEST(test_a_cut_that_ends_in_time_changes_nothing),
-        TEST(test_a_primary_that_is_heard_but_hears_nothing_is_replaced),
-        TEST(test_a_primary_serves_on_while_the_log_decides_nothing),
-        TEST(test_a_primary_that_still_serves_is_granted_again),
-        TEST(test_after_a_power_cut_of_all_the_old_primary_goes_on_without_a_loss),
-        TEST(test_after_a_removal_a_primary_that_was_down_begins_a_timeline),
-        TEST(test_a_last_primary_whose_files_were_rolled_back_gives_way),
-        TEST(test_a_standby_that_was_heard_before_the_power_cut_has_not_told),
-        TEST(test_a_late_status_of_a_standby_that_streams_tells_no_end),
-        TEST(test_a_standby_that_still_replays_has_not_told),
-        TEST(test_other_files_of_the_primary_make_no_standby_complete),
-        TEST(test_a_standby_that_has_missed_an_epoch_shows_old_files),
-        TEST(test_it_gives_way_even_if_it_lacks_only_a_few_commits),
-        TEST(test_when_postgres_dies_a_complete_standby_takes_over),
-        TEST(test_when_postgres_dies_and_nobody_has_all_of_it_it_starts_in_place),
-        TEST(test_when_postgres_dies_a_standby_fetches_the_rest_and_takes_over),
-        TEST(test_a_standby_with_wal_of_its_own_fetches_nothing),
-        TEST(test_a_standby_without_the_first_commit_of_the_epoch_fetches_nothing),
-        TEST(test_much_wal_is_not_fetched_because_a_start_in_place_is_as_fast),
-        TEST(test_a_fetch_that_hangs_only_delays_the_start_in_place),
-        TEST(test_a_dead_primary_whose_control_file_cannot_be_read_gives_way),
-        TEST(test_a_primary_that_dies_again_while_it_starts_is_tried_again),
-        TEST(test_when_postgres_dies_on_a_node_that_may_not_be_primary_another_takes_over),
-        TEST(test_a_start_that_would_take_too_long_is_not_begun),
-        TEST(test_a_long_start_is_begun_when_the_others_lack_too_much),
-        TEST(test_with_no_time_to_start_a_standby_takes_over_whatever_it_lacks),
-        TEST(test_a_restart_is_a_new_epoch_of_the_same_node),
-        TEST(test_a_restart_is_told_as_one),
-        TEST(test_a_crash_that_is_mended_in_place_is_a_start),
-        TEST(test_a_primary_that_crashed_and_lost_the_grant_is_told_that_it_is_demoted),
-        TEST(test_who_loses_its_address_is_told_of_the_stop),
-        TEST(test_a_fenced_primary_that_stays_down_is_told_of_the_stop),
-        TEST(test_a_daemon_that_restarts_adopts_its_server),
-        TEST(test_a_server_that_somebody_else_has_started_gives_way_to_ours),
-        TEST(test_the_only_node_serves_again_after_a_restart_by_hand),
-        TEST(test_a_node_restored_from_before_a_switchover_follows_the_new_primary),
-        TEST(test_a_replica_that_shuts_the_daemon_out_gets_the_wal_that_lets_it_in),
-        TEST(test_a_node_that_cannot_be_rewound_is_cloned_if_that_is_allowed),
-        TEST(test_a_node_killed_right_after_its_promotion_is_rewound),
-        TEST(test_a_restored_backup_whose_wal_is_removed_is_cloned),
-        TEST(test_a_backup_with_epochs_that_have_not_been_is_cloned),
-        TEST(test_a_copy_that_the_archive_leads_astray_is_cloned),
-        TEST(test_a_node_is_not_copied_for_ever),
-        TEST(test_a_copy_that_an_operator_asks_for_makes_no_pause_longer),
-        TEST(test_replicas_whose_wal_is_removed_are_cloned_one_after_the_other),
-        TEST(test_a_replica_without_wal_is_not_cloned_in_a_circle),
-        TEST(test_a_replica_without_wal_is_left_alone_if_the_settings_say_so),
-        TEST(test_a_replica_whose_files_are_damaged_is_cloned),
-        TEST(test_a_node_that_ends_is_not_cloned_if_that_loses_data_or_does_not_help),
-        cmocka_unit_test(test_a_replica_does_not_restart_for_its_log_while_the_primary_is_moved),
-        cmocka_unit_test(test_a_replica_that_somebody_stops_again_and_again_is_not_observed),
-        cmocka_unit_test(test_a_replica_that_failed_to_start_is_not_said_to_have_crashed),
-        cmocka_unit_test(test_a_replica_restarts_for_its_log_only_once_while_nobody_is_primary),
-        cmocka_unit_test(test_wal_of_a_cluster_before_is_not_taken_for_that_of_a_new_epoch),
-        TEST(test_copies_that_became_the_primary_are_not_counted_as_failures),
-        TEST(test_a_replica_that_streams_and_may_not_follow_says_so_once_and_for_good),
-        TEST(test_a_replica_with_wal_of_its_own_is_never_chosen_but_mended),
-        TEST(test_a_replica_that_somebody_has_started_on_the_next_timeline_is_cloned),
-        TEST(test_a_copy_of_the_primary_that_somebody_has_started_does_not_follow),
-        TEST(test_a_node_that_lost_files_gives_way_and_is_cloned_if_that_is_allowed),
-        TEST(test_a_replica_that_gets_nothing_is_unhealthy_but_never_cloned),
-        TEST(test_without_a_primary_replicas_go_on_serving_reads),
-        TEST(test_a_replica_whose_replay_is_blocked_is_started_again),
-        TEST(test_a_grantee_whose_replay_is_blocked_is_started_again_first),
-        TEST(test_a_dead_daemon_ends_its_server_by_the_deadline),
-        TEST(test_a_switchover_loses_nothing),
-        TEST(test_a_switchover_goes_to_nobody_who_has_more_than_the_primary_wrote),
-        TEST(test_a_switchover_that_is_broken_off_leaves_the_old_primary_under_a_new_epoch),
-        TEST(test_the_candidate_of_a_switchover_fetches_what_it_has_not_received),
-        TEST(test_after_a_planned_stop_a_fetch_that_has_failed_is_tried_again),
-        TEST(test_only_a_switchover_that_begins_makes_the_primary_log_in_elsewhere),
-        TEST(test_one_replica_that_could_not_log_in_again_holds_up_no_switchover),
-        TEST(test_nobody_is_granted_before_a_majority_has_told_of_its_pledge),
-        TEST(test_the_end_of_a_grantee_that_never_served_is_no_reason_to_hand_over),
-        TEST(test_no_standby_takes_over_while_nobody_knows_where_the_wal_ends),
-        TEST(test_a_planned_stop_that_fails_is_made_harder_once),
-        TEST(test_a_request_that_nobody_can_carry_out_is_answered),
-        TEST(test_a_switchover_waits_for_a_candidate_that_has_to_read_its_identifier_again),
-        TEST(test_a_switchover_waits_for_a_candidate_that_lags_too_much),
-        TEST(test_a_switchover_that_has_not_begun_is_no_reason_to_lose_more),
-        TEST(test_a_switchover_whose_primary_is_lost_meanwhile_goes_to_who_has_all),
-        TEST(test_a_switchover_whose_primary_is_lost_meanwhile_is_not_handed_back),
-        TEST(test_a_failover_to_a_node_that_was_named_is_made_whatever_it_lacks),
-        TEST(test_a_switchover_planned_for_later_decides_nothing_now),
-        TEST(test_a_switchover_planned_for_later_begins_at_its_hour),
-        TEST(test_a_primary_that_leaves_hands_over),
-        TEST(test_the_ttl_changes_in_two_steps),
-        TEST(test_a_shorter_ttl_stands_alone_only_when_no_longer_lease_can_run),
-        TEST(test_a_standby_keeps_wal_for_the_readers_of_permanent_slots),
-        TEST(test_a_daemon_that_starts_touches_no_slot_before_it_has_read_its_log),
-        TEST(test_the_cluster_counts_for_how_long_a_member_is_absent),
-        TEST(test_a_grantee_that_lost_wal_refuses),
-        TEST(test_a_grantee_with_another_data_directory_refuses),
-        TEST(test_a_grantee_that_fails_is_left_out),
-        TEST(test_after_a_failed_grant_nobody_is_chosen_who_lacks_too_much),
-        TEST(test_a_position_that_comes_late_counts_all_the_same),
-        TEST(test_restarted_daemons_promote_no_stale_replica),
-        TEST(test_after_a_power_cut_of_all_the_last_primary_is_waited_for),
-        TEST(test_an_operator_may_give_up_the_last_primary),
-        TEST(test_a_larger_limit_lets_a_replica_take_over),
-        TEST(test_the_position_is_kept_as_exactly_as_the_limit_asks_for),
-        TEST(test_a_position_that_cannot_be_decided_is_proposed_once),
-        TEST(test_the_only_grantee_tries_again_after_a_failure),
-        TEST(test_nodes_that_fail_at_once_wait_before_they_are_tried_again),
-        TEST(test_a_node_that_fails_does_not_keep_the_others_from_their_turn),
-        TEST(test_a_grant_outlives_the_wait_of_a_voter_that_restarts),
-        TEST(test_a_grantee_that_was_down_after_its_marker_needs_another_epoch),
-        TEST(test_so_does_one_that_was_down_during_its_start_in_place),
-        TEST(test_a_grantee_that_does_not_know_that_it_served_does_not_start_again),
-        TEST(test_before_the_first_epoch_members_come_in),
-        TEST(test_the_cluster_begins_with_the_configuration_of_whoever_has_one),
-        TEST(test_only_a_cluster_without_data_begins_with_the_new_configuration),
-        TEST(test_a_cluster_without_stores_takes_the_configuration_of_the_newest_data),
-        TEST(test_a_node_with_the_name_or_address_of_a_member_is_refused),
-        TEST(test_a_restored_backup_is_recovered_only_before_the_first_epoch),
-        TEST(test_existing_data_waits_for_a_node_that_may_have_been_the_primary),
-        TEST(test_existing_data_that_were_reset_are_chosen_only_without_replicas),
-        TEST(test_a_single_server_that_was_shut_down_goes_on_as_it_is),
-        TEST(test_a_single_server_waits_a_moment_for_a_member_that_it_has_not_heard),
-        TEST(test_no_new_cluster_is_made_beside_forked_data),
-        TEST(test_a_replica_that_was_started_as_a_primary_says_that_it_cannot_take_over),
-        TEST(test_an_operator_may_go_on_with_forked_data),
-        TEST(test_an_operator_names_the_first_primary_if_the_last_one_is_lost),
-        TEST(test_a_learner_gets_a_vote_unless_its_settings_forbid_it),
-        TEST(test_the_membership_stays_while_a_failsafe_lease_may_run),
-        TEST(test_a_failsafe_lease_ends_when_one_that_runs_postgresql_has_pledged),
-        TEST(test_a_witness_is_none_any_more_when_the_primary_has_decided_it),
-        TEST(test_a_grantee_takes_no_lease_before_its_own_wait_is_over),
-        TEST(test_a_store_that_the_membership_does_not_mean_answers_no_round),
-        TEST(test_a_node_with_an_empty_store_does_nothing_before_it_has_the_log),
-        TEST(test_a_node_that_becomes_a_member_waits_like_one_that_starts),
-        TEST(test_a_round_from_before_the_pause_does_not_renew_the_guard),
-        TEST(test_a_grantee_that_was_paused_starts_nothing_by_an_old_answer),
-        TEST(test_a_primary_that_reads_of_its_successor_stops_at_once),
-        TEST(test_a_failsafe_quorum_needs_who_is_not_removed_yet),
-        TEST(test_a_failsafe_quorum_needs_a_witness_that_begins_to_run_postgresql),
-        TEST(test_a_grantee_whose_promotion_hangs_gives_up_in_time),
-        TEST(test_replicas_with_a_delay_do_not_keep_the_cluster_without_a_primary),
-        TEST(test_a_promotion_that_outlives_its_daemon_is_not_taken_for_gone),
-        TEST(test_a_daemon_that_applies_its_log_anew_does_nothing_about_old_entries),
-        TEST(test_a_primary_that_was_down_and_goes_on_alone_begins_a_timeline),
-        TEST(test_a_node_that_is_being_rewound_has_not_told_where_its_wal_ends),
-        TEST(test_a_node_that_is_not_consistent_when_its_source_is_lost_comes_back),
-        TEST(test_a_standby_that_is_not_consistent_yet_gets_new_settings),
-        TEST(test_a_paused_machine_that_wakes_gives_way_to_any_newer_writable_server),
-        TEST(test_a_paused_machine_that_wakes_does_not_wait_for_its_fast_stop),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -77,7 +77,7 @@ static void leave(struct lab *any, uint64_t id)
     lab_local(any, id, HA_LOCAL_LEAVE, 1);
 }
 
-static void test_a_replica_in_the_site_of_the_primary_takes_over(void **state)
+TEST(test_a_replica_in_the_site_of_the_primary_takes_over)
 {
     static void (*const ends[])(struct lab *, uint64_t) = {lab_power_off, lab_postgres_dies, leave};
     static const struct {
@@ -89,7 +89,6 @@ static void test_a_replica_in_the_site_of_the_primary_takes_over(void **state)
         {"-b-b-", 2}, /* No site is not a site. */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases) * ARRAY_SIZE(ends); i++) {
         place(cases[i % ARRAY_SIZE(cases)].sites);
         settings_of(2)->failover_priority = 9;
@@ -100,9 +99,8 @@ static void test_a_replica_in_the_site_of_the_primary_takes_over(void **state)
     }
 }
 
-static void test_more_wal_wins_over_the_site(void **state)
+TEST(test_more_wal_wins_over_the_site)
 {
-    (void)state;
     place("aab");
     settle();
     lab_node(lab, 2)->pg.stalled = true;
@@ -112,9 +110,8 @@ static void test_more_wal_wins_over_the_site(void **state)
     assert_int_equal(successor(), 3);
 }
 
-static void test_a_local_replica_has_a_moment_for_the_last_wal(void **state)
+TEST(test_a_local_replica_has_a_moment_for_the_last_wal)
 {
-    (void)state;
     place("aba");
     settle();
     lab_node(lab, 3)->cut = true;
@@ -147,9 +144,8 @@ static uint32_t ask(const char *to, const char *site, uint64_t at_ms)
     return code;
 }
 
-static void test_a_switchover_goes_to_the_best_member_of_the_site(void **state)
+TEST(test_a_switchover_goes_to_the_best_member_of_the_site)
 {
-    (void)state;
     place("aabbc");
     settings_of(4)->failover_priority = 2;
     settings_of(5)->failover_priority = 3;
@@ -160,9 +156,8 @@ static void test_a_switchover_goes_to_the_best_member_of_the_site(void **state)
     assert_string_equal(lab_reply(lab, 2, 7)->text, "Successfully switched over to \"n4\"");
 }
 
-static void test_the_member_is_chosen_when_the_time_has_come(void **state)
+TEST(test_the_member_is_chosen_when_the_time_has_come)
 {
-    (void)state;
     place("aabbc");
     settle();
     assert_int_equal(ask(NULL, "b", lab->now_ms + 5 * TTL_MS), 0);
@@ -170,18 +165,16 @@ static void test_the_member_is_chosen_when_the_time_has_come(void **state)
     assert_int_equal(successor(), 4);
 }
 
-static void test_a_candidate_goes_before_a_site(void **state)
+TEST(test_a_candidate_goes_before_a_site)
 {
-    (void)state;
     place("aab");
     settle();
     assert_int_equal(ask("n2", "b", 0), 0);
     assert_int_equal(successor(), 2);
 }
 
-static void test_a_site_without_a_fit_member_is_refused(void **state)
+TEST(test_a_site_without_a_fit_member_is_refused)
 {
-    (void)state;
     place("ab-");
     settings_of(2)->nofailover = true;
     settle();
@@ -200,9 +193,8 @@ static bool old_primary_stops(const struct lab *any)
     return any->nodes[0].pg.action.kind == PG_ACTION_STOP;
 }
 
-static void test_the_primary_goes_on_if_the_site_fails_during_the_switchover(void **state)
+TEST(test_the_primary_goes_on_if_the_site_fails_during_the_switchover)
 {
-    (void)state;
     place("aab");
     lab_node(lab, 1)->pg.stop_ms = 500;
     settle();
@@ -214,9 +206,8 @@ static void test_the_primary_goes_on_if_the_site_fails_during_the_switchover(voi
     assert_int_equal(lab_reply(lab, 2, 7)->code, 503);
 }
 
-static void test_the_leader_of_a_standby_cluster_moves_to_the_site(void **state)
+TEST(test_the_leader_of_a_standby_cluster_moves_to_the_site)
 {
-    (void)state;
     place("aab");
     settle();
     lab->dynamic.standby_cluster = true;
@@ -239,7 +230,7 @@ static void test_the_leader_of_a_standby_cluster_moves_to_the_site(void **state)
 
 /* --- synchronous_cross_site. --- */
 
-static void test_the_setting_says_for_which_sites_commits_wait(void **state)
+TEST(test_the_setting_says_for_which_sites_commits_wait)
 {
     static const struct {
         const char *sites;
@@ -263,7 +254,6 @@ static void test_the_setting_says_for_which_sites_commits_wait(void **state)
         {"a-aab", SITES_BALANCED,      HA_SYNC_ON,     3, "3 (\"n3\",\"n4\",\"n5\")"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         place(cases[i].sites);
         lab->dynamic.cross_site = cases[i].cross_site;
@@ -274,9 +264,8 @@ static void test_the_setting_says_for_which_sites_commits_wait(void **state)
     }
 }
 
-static void test_without_an_allowed_replica_commits_go_on_or_wait_and_people_read_why(void **state)
+TEST(test_without_an_allowed_replica_commits_go_on_or_wait_and_people_read_why)
 {
-    (void)state;
     for (int strict = 0; strict <= 1; strict++) {
         place("aab");
         lab->dynamic.cross_site = SITES_REMOTE_ONLY;
@@ -290,9 +279,8 @@ static void test_without_an_allowed_replica_commits_go_on_or_wait_and_people_rea
     }
 }
 
-static void test_the_first_commits_after_the_loss_of_a_site_do_not_wait_for_it(void **state)
+TEST(test_the_first_commits_after_the_loss_of_a_site_do_not_wait_for_it)
 {
-    (void)state;
     place("aabbb");
     lab->dynamic.cross_site = SITES_PREFER_REMOTE;
     lab->dynamic.sync_mode = HA_SYNC_ON;
@@ -311,7 +299,7 @@ static bool fifth_clones(const struct lab *any)
     return any->nodes[4].pg.action.kind == PG_ACTION_CLONE;
 }
 
-static void test_a_node_is_cloned_within_its_site(void **state)
+TEST(test_a_node_is_cloned_within_its_site)
 {
     static const struct {
         const char *sites;
@@ -322,7 +310,6 @@ static void test_a_node_is_cloned_within_its_site(void **state)
         {"baaab", 1},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         for (uint64_t id = 1; id <= 2; id++) { /* Of several sources each has its turn. */
             place(cases[i].sites);
@@ -334,25 +321,4 @@ static void test_a_node_is_cloned_within_its_site(void **state)
             assert_int_equal(lab_node(lab, 5)->pg.action.upstream.node, cases[i].source);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_replica_in_the_site_of_the_primary_takes_over),
-        cmocka_unit_test(test_more_wal_wins_over_the_site),
-        cmocka_unit_test(test_a_local_replica_has_a_moment_for_the_last_wal),
-        cmocka_unit_test(test_a_switchover_goes_to_the_best_member_of_the_site),
-        cmocka_unit_test(test_the_member_is_chosen_when_the_time_has_come),
-        cmocka_unit_test(test_a_candidate_goes_before_a_site),
-        cmocka_unit_test(test_a_site_without_a_fit_member_is_refused),
-        cmocka_unit_test(test_the_primary_goes_on_if_the_site_fails_during_the_switchover),
-        cmocka_unit_test(test_the_leader_of_a_standby_cluster_moves_to_the_site),
-        cmocka_unit_test(test_the_setting_says_for_which_sites_commits_wait),
-        cmocka_unit_test(test_without_an_allowed_replica_commits_go_on_or_wait_and_people_read_why),
-        cmocka_unit_test(test_the_first_commits_after_the_loss_of_a_site_do_not_wait_for_it),
-        cmocka_unit_test(test_a_node_is_cloned_within_its_site),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

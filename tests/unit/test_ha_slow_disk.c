@@ -32,7 +32,7 @@ static void hear_writing_grantee(struct ha *ha, uint64_t span_ms)
     }
 }
 
-static void test_a_grantee_is_not_suspected_while_it_writes_its_grant(void **state)
+TEST(test_a_grantee_is_not_suspected_while_it_writes_its_grant)
 {
     static struct ha ha = {
         .now_ms = 1000,
@@ -43,14 +43,13 @@ static void test_a_grantee_is_not_suspected_while_it_writes_its_grant(void **sta
         .cluster.last = {.node = 2, .grant_index = 9},
     };
 
-    (void)state;
     hear_writing_grantee(&ha, 5000);
     assert_false(rounds_suspect(&ha));
     hear_writing_grantee(&ha, TTL_MS / 2); /* Its disk hangs. */
     assert_true(rounds_suspect(&ha));
 }
 
-static void test_a_request_that_waits_for_the_disks_is_proposed_once(void **state)
+TEST(test_a_request_that_waits_for_the_disks_is_proposed_once)
 {
     static struct ha_update update;
     struct command command = {
@@ -58,7 +57,6 @@ static void test_a_request_that_waits_for_the_disks_is_proposed_once(void **stat
     struct ha_event event = {.kind = HA_EVENT_ASK, .ask = &command};
     struct ha *ha;
 
-    (void)state;
     start();
     ha = lab_node(lab, lab->leader)->ha;
     event.now_ms = event.wall_ms = lab->now_ms;
@@ -71,11 +69,10 @@ static void test_a_request_that_waits_for_the_disks_is_proposed_once(void **stat
     assert_int_equal(update.proposal_count, 0);
 }
 
-static void test_votes_that_take_long_are_blamed_on_the_disks_and_need_no_operator(void **state)
+TEST(test_votes_that_take_long_are_blamed_on_the_disks_and_need_no_operator)
 {
     const struct ha *ha;
 
-    (void)state;
     start();
     ha = lab_node(lab, 2)->ha;
     lab_power_off(lab, 1);
@@ -90,9 +87,8 @@ static void test_votes_that_take_long_are_blamed_on_the_disks_and_need_no_operat
     assert_true(era_needs_failover(ha));
 }
 
-static void test_a_node_is_released_when_the_others_can_renew_the_lease(void **state)
+TEST(test_a_node_is_released_when_the_others_can_renew_the_lease)
 {
-    (void)state;
     start();
     lab_node(lab, 3)->gets_no_log = true;
     lab_switchover(lab, 1, 1, 2, 7);
@@ -107,11 +103,10 @@ static void test_a_node_is_released_when_the_others_can_renew_the_lease(void **s
 }
 
 /* The leader is too busy to release it, but it changes the membership again and again. */
-static void test_a_node_waits_for_its_release_while_the_votes_move(void **state)
+TEST(test_a_node_waits_for_its_release_while_the_votes_move)
 {
     struct lab_node *node;
 
-    (void)state;
     start();
     node = lab_node(lab, 2);
     lab_local(lab, 2, HA_LOCAL_LEAVE, 0);
@@ -126,17 +121,4 @@ static void test_a_node_waits_for_its_release_while_the_votes_move(void **state)
         ha_step(node->ha, &tick, update);
         assert_false(node->ha->leave.may_go);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_grantee_is_not_suspected_while_it_writes_its_grant),
-        cmocka_unit_test(test_a_request_that_waits_for_the_disks_is_proposed_once),
-        cmocka_unit_test(test_votes_that_take_long_are_blamed_on_the_disks_and_need_no_operator),
-        cmocka_unit_test(test_a_node_is_released_when_the_others_can_renew_the_lease),
-        cmocka_unit_test(test_a_node_waits_for_its_release_while_the_votes_move),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,11 +21,10 @@ static void pass(struct ha *ha, uint64_t span_ms)
     stall_tick(ha);
 }
 
-static void test_a_log_that_gets_to_no_disk_is_told(void **state)
+TEST(test_a_log_that_gets_to_no_disk_is_told)
 {
     struct ha *ha = new_ha();
 
-    (void)state;
     pass(ha, 60000);
     ha->log.appended_index = 9;
     pass(ha, 4000);
@@ -39,11 +38,10 @@ static void test_a_log_that_gets_to_no_disk_is_told(void **state)
     assert_false(stall_holds_log(ha));
 }
 
-static void test_replay_that_stands_counts_soon_and_is_told_late(void **state)
+TEST(test_replay_that_stands_counts_soon_and_is_told_late)
 {
     struct ha *ha = new_ha();
 
-    (void)state;
     ha->facts.run = PG_RUN_UP;
     ha->facts.sql_ok = ha->facts.in_recovery = ha->facts.replay_idle = true;
     ha->facts.received_lsn = 8192; /* A part of a record. */
@@ -62,11 +60,10 @@ static void test_replay_that_stands_counts_soon_and_is_told_late(void **state)
     assert_false(stall_holds_replay_for_long(ha));
 }
 
-static void test_replay_that_waits_before_a_whole_record_stands(void **state)
+TEST(test_replay_that_waits_before_a_whole_record_stands)
 {
     struct ha *ha = new_ha();
 
-    (void)state;
     ha->facts.run = PG_RUN_UP;
     ha->facts.sql_ok = ha->facts.in_recovery = ha->facts.replay_idle = true;
     ha->facts.received_lsn = ha->facts.whole_lsn = 8200;
@@ -76,29 +73,16 @@ static void test_replay_that_waits_before_a_whole_record_stands(void **state)
     assert_false(stall_holds_replay_for_long(ha));
 }
 
-static void test_a_witness_tells_of_its_disk_too(void **state)
+TEST(test_a_witness_tells_of_its_disk_too)
 {
     static struct ha_member_view member = {.fresh = true, .member.witness = true};
     struct ha *ha = new_ha();
     struct findings found = {0};
 
-    (void)state;
     ha->settings.witness = true;
     ha->log.appended_index = 9;
     pass(ha, 5000);
     status_fill(ha, &member.status);
     collect_member(ha, &member, &found);
     assert_string_equal(found_codes(&found), "raft_disk_hangs");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_log_that_gets_to_no_disk_is_told),
-        cmocka_unit_test(test_replay_that_stands_counts_soon_and_is_told_late),
-        cmocka_unit_test(test_replay_that_waits_before_a_whole_record_stands),
-        cmocka_unit_test(test_a_witness_tells_of_its_disk_too),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -119,12 +119,12 @@ static void serve_first(void)
     APPLY(serving(1));
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     serve_first();
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, NULL);
 
 static void check_outcome(uint64_t id, uint32_t code, const char *text)
 {
@@ -184,7 +184,7 @@ static bool is_expected(struct place place, const struct command *command)
     }
 }
 
-static void test_commands_about_epochs_are_void_in_all_states_but_those_they_expect(void **state)
+TEST(test_commands_about_epochs_are_void_in_all_states_but_those_they_expect)
 {
     static const struct place places[] = {
         {CLUSTER_NONE,    false},
@@ -199,7 +199,6 @@ static void test_commands_about_epochs_are_void_in_all_states_but_those_they_exp
     static const uint64_t nodes[] = {0, A, B};
     uint32_t done = 0;
 
-    (void)state;
     for (size_t i = 0; i < 6 * 4 * 5 * 3 * 3; i++) {
         const struct place place = places[i % 6];
         const struct command command = {
@@ -223,9 +222,8 @@ static void test_commands_about_epochs_are_void_in_all_states_but_those_they_exp
     assert_int_equal(done, 5 * 9 + 2 * 3 + 2 * 9 + 3 * 2);
 }
 
-static void test_a_new_cluster_has_nothing(void **state)
+TEST(test_a_new_cluster_has_nothing)
 {
-    (void)state;
     cluster_init(&cluster, TTL_MS);
     assert_int_equal(cluster.phase, CLUSTER_NONE);
     assert_int_equal(cluster_grantee(&cluster), 0);
@@ -235,11 +233,10 @@ static void test_a_new_cluster_has_nothing(void **state)
     assert_null(cluster_outcome(&cluster, 0));
 }
 
-static void test_a_grant_is_kept_with_all_it_names(void **state)
+TEST(test_a_grant_is_kept_with_all_it_names)
 {
     const struct cluster_grant *last = &cluster.last;
 
-    (void)state;
     APPLY(revoke(2));
     assert_int_equal(cluster_grantee(&cluster), 0);
     assert_string_equal(cluster.revoke_reason, "no rounds");
@@ -265,9 +262,8 @@ static void test_a_grant_is_kept_with_all_it_names(void **state)
     assert_memory_equal(&cluster.history[1], last, sizeof *last);
 }
 
-static void test_serving_is_noted_in_the_history_too(void **state)
+TEST(test_serving_is_noted_in_the_history_too)
 {
-    (void)state;
     assert_int_equal(cluster.phase, CLUSTER_SERVING);
     assert_true(cluster.last.served);
     assert_int_equal(cluster.last.served_at.timeline, 4);
@@ -275,9 +271,8 @@ static void test_serving_is_noted_in_the_history_too(void **state)
     assert_memory_equal(&cluster.history[0], &cluster.last, sizeof cluster.last);
 }
 
-static void test_a_handover_is_fenced_whatever_it_says(void **state)
+TEST(test_a_handover_is_fenced_whatever_it_says)
 {
-    (void)state;
     APPLY(hand_over(2, A, B));
     assert_true(cluster.last.fenced);
     assert_int_equal(cluster.phase, CLUSTER_GRANTED);
@@ -286,18 +281,16 @@ static void test_a_handover_is_fenced_whatever_it_says(void **state)
     assert_int_equal(cluster.epoch, 3);
 }
 
-static void test_a_grantee_unknown_by_name_is_no_error(void **state)
+TEST(test_a_grantee_unknown_by_name_is_no_error)
 {
-    (void)state;
     APPLY(hand_over(2, A, 99));
     assert_string_equal(cluster.last.name, "");
 }
 
-static void test_the_first_system_identifier_stays(void **state)
+TEST(test_the_first_system_identifier_stays)
 {
     struct command second = grant(2, B, false);
 
-    (void)state;
     assert_int_equal(cluster.system_identifier, 77);
     second.system_identifier = 88;
     APPLY(revoke(2));
@@ -305,9 +298,8 @@ static void test_the_first_system_identifier_stays(void **state)
     assert_int_equal(cluster.system_identifier, 77);
 }
 
-static void test_a_full_history_drops_the_oldest(void **state)
+TEST(test_a_full_history_drops_the_oldest)
 {
-    (void)state;
     for (uint64_t epoch = 2; epoch <= CLUSTER_HISTORY_MAX + 3; epoch++) {
         APPLY(hand_over(epoch, epoch % 2 == 0 ? A : B, epoch % 2 == 0 ? B : A));
         APPLY(serving(epoch));
@@ -321,12 +313,11 @@ static void test_a_full_history_drops_the_oldest(void **state)
     assert_int_equal(cluster.history[CLUSTER_HISTORY_MAX - 1].epoch, cluster.last.epoch);
 }
 
-static void test_a_recovery_stays_when_the_history_forgets_its_grants(void **state)
+TEST(test_a_recovery_stays_when_the_history_forgets_its_grants)
 {
     const struct command recovered = {
         .kind = COMMAND_RECOVERED, .node = A, .id = 77, .wall_ms = 5000, .reason = "without n2"};
 
-    (void)state;
     apply_ok(&recovered);
     apply_void(&recovered); /* It was asked for again, and is noted once. */
     assert_int_equal(cluster_outcome(&cluster, 77)->code, 200);
@@ -342,14 +333,13 @@ static void test_a_recovery_stays_when_the_history_forgets_its_grants(void **sta
 }
 
 /* The lost nodes may have decided epochs and begun timelines that this one never heard of. */
-static void test_a_node_alone_begins_an_era(void **state)
+TEST(test_a_node_alone_begins_an_era)
 {
     const uint64_t epoch = cluster_next_era(1, 0);
     const uint32_t timeline = cluster_free_timeline(&cluster);
     const struct command recovered = {
         .kind = COMMAND_RECOVERED, .epoch = epoch, .node = A, .id = 77, .reason = "without n2"};
 
-    (void)state;
     apply_ok(&recovered);
     apply_void(&recovered);
     assert_int_equal(cluster.epoch, 1); /* Its primary may go on. */
@@ -362,12 +352,11 @@ static void test_a_node_alone_begins_an_era(void **state)
 }
 
 /* Else nobody would be the primary: in a pause only an operator replaces it. */
-static void test_a_pause_ends_if_its_primary_is_lost(void **state)
+TEST(test_a_pause_ends_if_its_primary_is_lost)
 {
     const struct command recovered = {
         .kind = COMMAND_RECOVERED, .epoch = cluster_next_era(1, 0), .node = B, .id = 77};
 
-    (void)state;
     APPLY(((struct command){.kind = COMMAND_PAUSE, .epoch = 1}));
     apply_ok(&recovered);
     assert_int_equal(cluster.phase, CLUSTER_REVOKED);
@@ -375,13 +364,12 @@ static void test_a_pause_ends_if_its_primary_is_lost(void **state)
 }
 
 /* The lost nodes may have decided another grant of this epoch. */
-static void test_a_node_alone_uses_no_epoch_that_did_not_serve(void **state)
+TEST(test_a_node_alone_uses_no_epoch_that_did_not_serve)
 {
     const uint64_t epoch = cluster_next_era(2, 0);
     const struct command recovered = {
         .kind = COMMAND_RECOVERED, .epoch = epoch, .node = A, .id = 77};
 
-    (void)state;
     APPLY(revoke(2));
     APPLY(grant(2, A, false));
     apply_ok(&recovered);
@@ -393,9 +381,8 @@ static void test_a_node_alone_uses_no_epoch_that_did_not_serve(void **state)
 /* Members. */
 
 /* Else roles would be made on production data, and everybody could lack anything. */
-static void test_a_cluster_that_has_served_never_forgets_it(void **state)
+TEST(test_a_cluster_that_has_served_never_forgets_it)
 {
-    (void)state;
     APPLY(position(1, 0x4000000));
     for (uint64_t epoch = 2; epoch < 2 + 2 * CLUSTER_HISTORY_MAX; epoch++) {
         APPLY(revoke(epoch));
@@ -409,11 +396,10 @@ static void test_a_cluster_that_has_served_never_forgets_it(void **state)
 }
 
 /* A grant starts on timeline 3 here, and one that serves does so on timeline 4. */
-static void test_no_grant_begins_a_timeline_that_one_before_it_may_have_begun(void **state)
+TEST(test_no_grant_begins_a_timeline_that_one_before_it_may_have_begun)
 {
     struct command command;
 
-    (void)state;
     for (uint64_t epoch = 2; epoch < 6; epoch++) {
         APPLY(revoke(epoch));
         APPLY(grant(epoch, B, false));
@@ -435,11 +421,10 @@ static void test_no_grant_begins_a_timeline_that_one_before_it_may_have_begun(vo
     assert_int_equal(cluster_free_timeline(&cluster), 4);
 }
 
-static void test_the_position_of_the_last_primary_only_grows(void **state)
+TEST(test_the_position_of_the_last_primary_only_grows)
 {
     struct command last = revoke(2);
 
-    (void)state;
     assert_int_equal(cluster.flushed_lsn, 0x3000100); /* From SERVING on. */
     APPLY(position(1, 0x4000000));
     VOID(position(1, 0x4000000));
@@ -451,11 +436,10 @@ static void test_the_position_of_the_last_primary_only_grows(void **state)
     APPLY(position(1, 0x6000000)); /* Told late, and still the last that served. */
 }
 
-static void test_a_position_belongs_to_its_epoch(void **state)
+TEST(test_a_position_belongs_to_its_epoch)
 {
     struct command late = revoke(3);
 
-    (void)state;
     VOID(position(0, 0x4000000));
     APPLY(revoke(2));
     APPLY(grant(2, B, false));
@@ -467,9 +451,8 @@ static void test_a_position_belongs_to_its_epoch(void **state)
     assert_int_equal(cluster.flushed_lsn, 0x3000100);
 }
 
-static void test_members_are_found_by_id_and_by_name(void **state)
+TEST(test_members_are_found_by_id_and_by_name)
 {
-    (void)state;
     assert_string_equal(cluster_find(&cluster, B)->name, "n2");
     assert_int_equal(cluster_find_name(&cluster, "n3")->id, C);
     assert_null(cluster_find_name(&cluster, "N3"));
@@ -477,11 +460,10 @@ static void test_members_are_found_by_id_and_by_name(void **state)
     assert_null(cluster_find(&cluster, 99));
 }
 
-static void test_a_member_is_replaced_in_its_place(void **state)
+TEST(test_a_member_is_replaced_in_its_place)
 {
     struct command command = member_set(B, "other");
 
-    (void)state;
     command.member.pg_port = 6000;
     apply_ok(&command);
     assert_int_equal(cluster.members[1].pg_port, 6000);
@@ -489,9 +471,8 @@ static void test_a_member_is_replaced_in_its_place(void **state)
     assert_int_equal(cluster.members[3].id, 0);
 }
 
-static void test_a_member_needs_an_id_and_a_name_of_its_own(void **state)
+TEST(test_a_member_needs_an_id_and_a_name_of_its_own)
 {
-    (void)state;
     VOID(member_set(0, "n4"));
     VOID(member_set(44, ""));
     VOID(member_set(44, "n1"));
@@ -499,11 +480,10 @@ static void test_a_member_needs_an_id_and_a_name_of_its_own(void **state)
     VOID(member_set(B, "n1"));
 }
 
-static void test_there_are_so_many_places_and_no_more(void **state)
+TEST(test_there_are_so_many_places_and_no_more)
 {
     char name[] = "m0";
 
-    (void)state;
     for (uint64_t i = 3; i < CLUSTER_MEMBERS_MAX; i++) {
         name[1]++;
         APPLY(member_set(100 + i, name));
@@ -514,9 +494,8 @@ static void test_there_are_so_many_places_and_no_more(void **state)
     assert_int_equal(cluster.members[1].id, 500);
 }
 
-static void test_who_asks_to_remove_a_member_hears_how_it_ended(void **state)
+TEST(test_who_asks_to_remove_a_member_hears_how_it_ended)
 {
-    (void)state;
     VOID((struct command){.kind = COMMAND_MEMBER_REMOVE, .node = 0});
     VOID((struct command){.kind = COMMAND_MEMBER_REMOVE, .node = 99});
     APPLY(((struct command){.kind = COMMAND_MEMBER_REMOVE, .node = B, .id = 5}));
@@ -526,9 +505,8 @@ static void test_who_asks_to_remove_a_member_hears_how_it_ended(void **state)
     check_outcome(6, 404, "no such member");
 }
 
-static void test_initdb_is_for_clusters_without_a_system_identifier(void **state)
+TEST(test_initdb_is_for_clusters_without_a_system_identifier)
 {
-    (void)state;
     VOID((struct command){.kind = COMMAND_INIT, .node = B});
     fill_members();
     APPLY(((struct command){.kind = COMMAND_INIT, .node = B}));
@@ -538,9 +516,8 @@ static void test_initdb_is_for_clusters_without_a_system_identifier(void **state
 
 /* Requests. */
 
-static void test_one_request_at_a_time(void **state)
+TEST(test_one_request_at_a_time)
 {
-    (void)state;
     VOID(request(CLUSTER_REQUEST_NONE, 1, A, B));
     VOID(request(CLUSTER_REQUEST_SWITCHOVER, 0, A, B));
     APPLY(request(CLUSTER_REQUEST_SWITCHOVER, 1, A, B));
@@ -548,16 +525,15 @@ static void test_one_request_at_a_time(void **state)
     VOID(request(CLUSTER_REQUEST_FAILOVER, 2, A, C));
 }
 
-static void test_a_late_copy_of_a_request_that_ended_does_nothing(void **state)
+TEST(test_a_late_copy_of_a_request_that_ended_does_nothing)
 {
-    (void)state;
     APPLY(request(CLUSTER_REQUEST_SWITCHOVER, 1, A, B));
     APPLY(hand_over(2, A, B));
     APPLY(serving(2));
     VOID(request(CLUSTER_REQUEST_SWITCHOVER, 1, A, B));
 }
 
-static void test_what_a_grant_means_for_the_request(void **state)
+TEST(test_what_a_grant_means_for_the_request)
 {
     enum {
         KEPT
@@ -587,7 +563,6 @@ static void test_what_a_grant_means_for_the_request(void **state)
         {CLUSTER_REQUEST_SWITCHOVER, C, B, A, true,  KEPT, NULL                                     },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         serve_first();
         APPLY(request(cases[i].kind, 9, cases[i].from, cases[i].to));
@@ -613,9 +588,8 @@ static void test_what_a_grant_means_for_the_request(void **state)
     }
 }
 
-static void test_a_switchover_has_failed_if_the_old_leader_serves_in_the_end(void **state)
+TEST(test_a_switchover_has_failed_if_the_old_leader_serves_in_the_end)
 {
-    (void)state;
     serve_first();
     APPLY(request(CLUSTER_REQUEST_SWITCHOVER, 9, A, B));
     APPLY(hand_over(2, A, B));
@@ -625,11 +599,10 @@ static void test_a_switchover_has_failed_if_the_old_leader_serves_in_the_end(voi
     check_outcome(9, 503, "Switchover failed: \"n1\" is the leader again");
 }
 
-static void test_a_restart_keeps_the_switchover_that_is_not_due(void **state)
+TEST(test_a_restart_keeps_the_switchover_that_is_not_due)
 {
     struct command later = request(CLUSTER_REQUEST_SWITCHOVER, 9, A, B);
 
-    (void)state;
     later.request.scheduled_wall_ms = 6001;
     apply_ok(&later);
     APPLY(hand_over(2, A, A)); /* At 6000. */
@@ -642,9 +615,8 @@ static void test_a_restart_keeps_the_switchover_that_is_not_due(void **state)
     check_outcome(9, 503, "Switchover failed: asked for");
 }
 
-static void test_revoke_and_serving_leave_the_request_alone(void **state)
+TEST(test_revoke_and_serving_leave_the_request_alone)
 {
-    (void)state;
     APPLY(request(CLUSTER_REQUEST_SWITCHOVER, 9, A, B));
     APPLY(revoke(2));
     assert_int_equal(cluster.request.id, 9);
@@ -653,13 +625,12 @@ static void test_revoke_and_serving_leave_the_request_alone(void **state)
     assert_int_equal(cluster.request.id, 9);
 }
 
-static void test_a_request_is_cleared_by_its_id(void **state)
+TEST(test_a_request_is_cleared_by_its_id)
 {
     struct command clear = {
         .kind = COMMAND_REQUEST_CLEAR, .outcome = {.id = 9, .code = 503, .text = "no candidate"}
     };
 
-    (void)state;
     apply_void(&clear);
     APPLY(request(CLUSTER_REQUEST_SWITCHOVER, 8, A, B));
     apply_void(&clear);
@@ -669,7 +640,7 @@ static void test_a_request_is_cleared_by_its_id(void **state)
     check_outcome(8, 503, "no candidate");
 }
 
-static void test_who_clears_a_request_hears_how_it_ended(void **state)
+TEST(test_who_clears_a_request_hears_how_it_ended)
 {
     struct command clear = {
         .kind = COMMAND_REQUEST_CLEAR,
@@ -677,7 +648,6 @@ static void test_who_clears_a_request_hears_how_it_ended(void **state)
         .id = 70,
     };
 
-    (void)state;
     APPLY(request(CLUSTER_REQUEST_SWITCHOVER, 8, A, B));
     apply_ok(&clear);
     check_outcome(8, 503, "cancelled");
@@ -690,9 +660,8 @@ static void test_who_clears_a_request_hears_how_it_ended(void **state)
 
 /* Outcomes and settings. */
 
-static void test_the_newest_outcomes_are_kept(void **state)
+TEST(test_the_newest_outcomes_are_kept)
 {
-    (void)state;
     for (uint64_t id = 1; id <= CLUSTER_OUTCOMES_MAX + 2; id++) {
         APPLY(request(CLUSTER_REQUEST_SWITCHOVER, id, A, B));
         APPLY(((struct command){
@@ -715,9 +684,8 @@ static struct command config_set(uint64_t version, const char *text, uint64_t id
     };
 }
 
-static void test_the_configuration_is_replaced_whole(void **state)
+TEST(test_the_configuration_is_replaced_whole)
 {
-    (void)state;
     APPLY(config_set(0, "{\"ttl\":30}", 0));
     APPLY(config_set(1, "{}", 0));
     assert_int_equal(cluster.config_version, 2);
@@ -726,9 +694,8 @@ static void test_the_configuration_is_replaced_whole(void **state)
     assert_int_equal(cluster.config[3], 0); /* Nothing of the longer text is left. */
 }
 
-static void test_of_two_changes_of_one_version_one_is_told_to_look_again(void **state)
+TEST(test_of_two_changes_of_one_version_one_is_told_to_look_again)
 {
-    (void)state;
     APPLY(config_set(0, "{\"a\":1}", 1));
     assert_false(apply(&(struct command[]){config_set(0, "{\"b\":1}", 2)}[0]));
     assert_string_equal(cluster.config, "{\"a\":1}");
@@ -739,12 +706,11 @@ static void test_of_two_changes_of_one_version_one_is_told_to_look_again(void **
     VOID(config_set(0, "{\"a\":1}", 0));
 }
 
-static void test_the_ttl_changes_in_two_steps(void **state)
+TEST(test_the_ttl_changes_in_two_steps)
 {
     const struct command beside = {.kind = COMMAND_TTL_BESIDE, .ttl_ms = 5000};
     const struct command alone = {.kind = COMMAND_TTL_ALONE, .ttl_ms = 5000};
 
-    (void)state;
     apply_void(&alone);
     VOID((struct command){.kind = COMMAND_TTL_BESIDE, .ttl_ms = 0});
     VOID((struct command){.kind = COMMAND_TTL_BESIDE, .ttl_ms = TTL_MS});
@@ -768,13 +734,12 @@ static void test_the_ttl_changes_in_two_steps(void **state)
 }
 
 /* Rule 27. */
-static void test_a_paused_epoch_is_revoked_only_for_an_operator(void **state)
+TEST(test_a_paused_epoch_is_revoked_only_for_an_operator)
 {
     const struct command pause = {.kind = COMMAND_PAUSE, .epoch = 1};
     const struct command revoke = {.kind = COMMAND_REVOKE, .epoch = 2};
     struct command resume = {.kind = COMMAND_RESUME, .epoch = 1, .pause = 900};
 
-    (void)state;
     VOID((struct command){.kind = COMMAND_PAUSE, .epoch = 2});
     apply_void(&resume);
     assert_true(cluster_apply(&cluster, &pause, 7, 900));
@@ -829,11 +794,10 @@ static struct command some_command(void)
 }
 
 /* cluster_apply() asserts it of itself; a state that it has left may go to another node. */
-static void test_no_sequence_of_commands_brings_about_a_flaw(void **state)
+TEST(test_no_sequence_of_commands_brings_about_a_flaw)
 {
     uint32_t reached[CLUSTER_SERVING + 1] = {0};
 
-    (void)state;
     prng_init(&prng, 1);
     for (uint32_t i = 0; i < 200000; i++) {
         const struct command command = some_command();
@@ -857,11 +821,10 @@ static struct command sync_beside(uint64_t epoch, uint64_t version, uint32_t wan
     };
 }
 
-static void test_a_rule_for_commits_stays_until_a_newer_one_is_in_force(void **state)
+TEST(test_a_rule_for_commits_stays_until_a_newer_one_is_in_force)
 {
     struct command alone = {.kind = COMMAND_SYNC_ALONE, .epoch = 1, .sync_version = 1};
 
-    (void)state;
     fill_members();
     VOID(sync_beside(0, 0, 1, B)); /* Nobody serves. */
     APPLY(revoke(1));
@@ -884,7 +847,7 @@ static void test_a_rule_for_commits_stays_until_a_newer_one_is_in_force(void **s
     assert_int_equal(cluster.sync_count, 0);
 }
 
-static void test_wal_of_a_primary_that_went_on_in_place_has_its_newer_epoch(void **state)
+TEST(test_wal_of_a_primary_that_went_on_in_place_has_its_newer_epoch)
 {
     static const struct {
         uint32_t timeline;
@@ -900,7 +863,6 @@ static void test_wal_of_a_primary_that_went_on_in_place_has_its_newer_epoch(void
     struct command again = grant(2, A, true);
     struct command served = serving(2);
 
-    (void)state;
     fill_members();
     APPLY(revoke(1));
     APPLY(grant(1, A, true));
@@ -918,7 +880,7 @@ static void test_wal_of_a_primary_that_went_on_in_place_has_its_newer_epoch(void
 }
 
 /* A standby follows A. While its daemon stands still, B is the primary and then A again. */
-static void test_wal_of_a_server_that_was_promoted_again_has_its_newer_epoch(void **state)
+TEST(test_wal_of_a_server_that_was_promoted_again_has_its_newer_epoch)
 {
     static const struct {
         uint32_t timeline;
@@ -932,7 +894,6 @@ static void test_wal_of_a_server_that_was_promoted_again_has_its_newer_epoch(voi
         {7, 0x5000001, 1}, /* No grant began it. */
     };
 
-    (void)state;
     fill_members();
     APPLY(revoke(1));
     APPLY(grant(1, A, true));
@@ -960,7 +921,7 @@ static void test_wal_of_a_server_that_was_promoted_again_has_its_newer_epoch(voi
 
 /* A leads a standby cluster and is cut off. B is promoted, and so is another site, whose timeline
  * gets the same number. */
-static void test_wal_from_outside_is_not_that_of_a_later_primary(void **state)
+TEST(test_wal_from_outside_is_not_that_of_a_later_primary)
 {
     static const struct {
         uint64_t data_dir_id;
@@ -975,7 +936,6 @@ static void test_wal_from_outside_is_not_that_of_a_later_primary(void **state)
     };
     const struct pg_position end = {.timeline = 4, .lsn = 0x4000000};
 
-    (void)state;
     fill_members();
     for (uint64_t epoch = 1; epoch <= 3; epoch++) {
         struct command next = grant(epoch, epoch == 1 ? A : B, true);
@@ -997,14 +957,13 @@ static void test_wal_from_outside_is_not_that_of_a_later_primary(void **state)
 }
 
 /* Rules 23, 24: SERVING says that older leases are over only if the voters have waited for them. */
-static void test_after_a_proven_grant_only_the_time_ends_older_leases(void **state)
+TEST(test_after_a_proven_grant_only_the_time_ends_older_leases)
 {
     const struct command over = {.kind = COMMAND_OVER, .epoch = 2};
     struct command beside = {.kind = COMMAND_SYNC_BESIDE, .epoch = 2};
     struct command next = hand_over(3, B, A);
     struct command proven = grant(2, B, false);
 
-    (void)state;
     proven.proven = true;
     VOID(over);
     APPLY(revoke(2));
@@ -1022,12 +981,11 @@ static void test_after_a_proven_grant_only_the_time_ends_older_leases(void **sta
     assert_true(cluster.last.fenced);
 }
 
-static void test_a_proof_is_handed_on_while_older_leases_may_run(void **state)
+TEST(test_a_proof_is_handed_on_while_older_leases_may_run)
 {
     struct command proven = grant(2, B, false);
     struct command next = hand_over(3, B, A);
 
-    (void)state;
     proven.proven = next.proven = true;
     APPLY(revoke(2));
     APPLY(proven);
@@ -1040,9 +998,8 @@ static void test_a_proof_is_handed_on_while_older_leases_may_run(void **state)
 }
 
 /* Grants that fail must not fill the list. */
-static void test_equal_rules_are_kept_once(void **state)
+TEST(test_equal_rules_are_kept_once)
 {
-    (void)state;
     fill_members();
     for (uint64_t epoch = 1; epoch < 3 * CLUSTER_SYNC_MAX; epoch++) {
         struct command command = grant(epoch, epoch % 2 == 0 ? A : B, false);
@@ -1055,9 +1012,8 @@ static void test_equal_rules_are_kept_once(void **state)
     assert_int_equal(cluster.sync[2].owner, cluster.last.node);
 }
 
-static void test_a_full_list_of_rules_keeps_nobody_from_a_grant(void **state)
+TEST(test_a_full_list_of_rules_keeps_nobody_from_a_grant)
 {
-    (void)state;
     fill_members();
     for (uint64_t epoch = 1; epoch < 3 * CLUSTER_SYNC_MAX; epoch++) {
         struct command command = grant(epoch, A, false);
@@ -1071,16 +1027,14 @@ static void test_a_full_list_of_rules_keeps_nobody_from_a_grant(void **state)
     assert_int_equal(cluster.sync[0].standbys[0].node, A); /* In place of those before it. */
 }
 
-static void test_no_command_is_void_always(void **state)
+TEST(test_no_command_is_void_always)
 {
-    (void)state;
     VOID((struct command){.kind = COMMAND_NONE});
     VOID((struct command){.kind = COMMAND_KINDS});
 }
 
-static void test_what_commands_are_about(void **state)
+TEST(test_what_commands_are_about)
 {
-    (void)state;
     for (enum command_kind kind = COMMAND_NONE; kind < COMMAND_KINDS; kind++) {
         const struct command command = {.kind = kind, .epoch = 5};
         /* What a newer version has written is taken for whatever must not be missed. */
@@ -1105,7 +1059,7 @@ static void test_what_commands_are_about(void **state)
 }
 
 /* Whoever joined first keeps the slot that it has. */
-static void test_no_two_members_have_the_same_slot(void **state)
+TEST(test_no_two_members_have_the_same_slot)
 {
     static const struct {
         const char *name;
@@ -1117,7 +1071,6 @@ static void test_no_two_members_have_the_same_slot(void **state)
         {"db-2", "db_2"         },
     };
 
-    (void)state;
     memset(&cluster, 0, sizeof cluster);
     for (uint64_t i = 0; i < ARRAY_SIZE(cases); i++) {
         cluster.members[i].id = 10 + i;
@@ -1138,9 +1091,8 @@ static struct command shut_down(uint64_t epoch, uint64_t lsn)
 }
 
 /* Rule 41. */
-static void test_the_record_of_a_shutdown_stands_until_another_epoch_serves(void **state)
+TEST(test_the_record_of_a_shutdown_stands_until_another_epoch_serves)
 {
-    (void)state;
     APPLY(shut_down(2, 0x5000000));
     assert_true(cluster_was_shut_down(&cluster));
     VOID(position(1, 0x6000000));
@@ -1155,12 +1107,11 @@ static void test_the_record_of_a_shutdown_stands_until_another_epoch_serves(void
     assert_false(cluster_was_shut_down(&cluster));
 }
 
-static void test_an_era_drops_the_record_of_a_shutdown_and_names_its_primary(void **state)
+TEST(test_an_era_drops_the_record_of_a_shutdown_and_names_its_primary)
 {
     const uint64_t epoch = cluster_next_era(2, 0);
     struct command recovered = request(CLUSTER_REQUEST_FAILOVER, 78, 0, B);
 
-    (void)state;
     recovered.kind = COMMAND_RECOVERED;
     recovered.epoch = epoch;
     recovered.node = B;
@@ -1177,14 +1128,11 @@ static void test_an_era_drops_the_record_of_a_shutdown_and_names_its_primary(voi
     assert_false(cluster_begins_era(&cluster));
 }
 
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
 /* Seed 3023529: B and C had the history of timeline 5 from outside, and both began timeline 6. */
-static void test_a_failed_promotion_of_a_standby_cluster_may_have_gone_further(void **state)
+TEST(test_a_failed_promotion_of_a_standby_cluster_may_have_gone_further)
 {
     struct command standby = grant(2, A, true);
 
-    (void)state;
     standby.standby = true;
     APPLY(revoke(2));
     APPLY(standby);
@@ -1200,11 +1148,10 @@ static void test_a_failed_promotion_of_a_standby_cluster_may_have_gone_further(v
     assert_int_equal(cluster_free_timeline(&cluster), 7 + CLUSTER_ERA_TIMELINES);
 }
 
-static void test_a_node_does_not_simply_go_on_while_an_older_lease_may_run(void **state)
+TEST(test_a_node_does_not_simply_go_on_while_an_older_lease_may_run)
 {
     struct command proven = grant(2, B, false);
 
-    (void)state;
     proven.proven = true;
     APPLY(revoke(2));
     APPLY(proven);
@@ -1216,63 +1163,4 @@ static void test_a_node_does_not_simply_go_on_while_an_older_lease_may_run(void 
     APPLY(revoke(4));
     APPLY(grant(4, B, false));
     assert_true(cluster_goes_on(&cluster));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_node_does_not_simply_go_on_while_an_older_lease_may_run),
-        TEST(test_commands_about_epochs_are_void_in_all_states_but_those_they_expect),
-        TEST(test_a_new_cluster_has_nothing),
-        TEST(test_a_grant_is_kept_with_all_it_names),
-        TEST(test_serving_is_noted_in_the_history_too),
-        TEST(test_a_handover_is_fenced_whatever_it_says),
-        TEST(test_a_grantee_unknown_by_name_is_no_error),
-        TEST(test_the_first_system_identifier_stays),
-        TEST(test_a_full_history_drops_the_oldest),
-        TEST(test_a_recovery_stays_when_the_history_forgets_its_grants),
-        TEST(test_a_node_alone_begins_an_era),
-        TEST(test_a_pause_ends_if_its_primary_is_lost),
-        TEST(test_a_node_alone_uses_no_epoch_that_did_not_serve),
-        TEST(test_a_cluster_that_has_served_never_forgets_it),
-        TEST(test_no_grant_begins_a_timeline_that_one_before_it_may_have_begun),
-        TEST(test_the_position_of_the_last_primary_only_grows),
-        TEST(test_a_position_belongs_to_its_epoch),
-        TEST(test_no_two_members_have_the_same_slot),
-        TEST(test_members_are_found_by_id_and_by_name),
-        TEST(test_a_member_is_replaced_in_its_place),
-        TEST(test_a_member_needs_an_id_and_a_name_of_its_own),
-        TEST(test_there_are_so_many_places_and_no_more),
-        TEST(test_who_asks_to_remove_a_member_hears_how_it_ended),
-        TEST(test_initdb_is_for_clusters_without_a_system_identifier),
-        TEST(test_one_request_at_a_time),
-        TEST(test_a_late_copy_of_a_request_that_ended_does_nothing),
-        TEST(test_what_a_grant_means_for_the_request),
-        TEST(test_a_restart_keeps_the_switchover_that_is_not_due),
-        TEST(test_a_switchover_has_failed_if_the_old_leader_serves_in_the_end),
-        TEST(test_revoke_and_serving_leave_the_request_alone),
-        TEST(test_a_request_is_cleared_by_its_id),
-        TEST(test_who_clears_a_request_hears_how_it_ended),
-        TEST(test_the_newest_outcomes_are_kept),
-        TEST(test_the_configuration_is_replaced_whole),
-        TEST(test_of_two_changes_of_one_version_one_is_told_to_look_again),
-        TEST(test_the_ttl_changes_in_two_steps),
-        TEST(test_a_paused_epoch_is_revoked_only_for_an_operator),
-        TEST(test_no_sequence_of_commands_brings_about_a_flaw),
-        TEST(test_a_rule_for_commits_stays_until_a_newer_one_is_in_force),
-        TEST(test_equal_rules_are_kept_once),
-        TEST(test_a_full_list_of_rules_keeps_nobody_from_a_grant),
-        TEST(test_wal_of_a_primary_that_went_on_in_place_has_its_newer_epoch),
-        TEST(test_wal_of_a_server_that_was_promoted_again_has_its_newer_epoch),
-        TEST(test_wal_from_outside_is_not_that_of_a_later_primary),
-        TEST(test_after_a_proven_grant_only_the_time_ends_older_leases),
-        TEST(test_a_proof_is_handed_on_while_older_leases_may_run),
-        TEST(test_no_command_is_void_always),
-        TEST(test_what_commands_are_about),
-        TEST(test_a_failed_promotion_of_a_standby_cluster_may_have_gone_further),
-        TEST(test_the_record_of_a_shutdown_stands_until_another_epoch_serves),
-        TEST(test_an_era_drops_the_record_of_a_shutdown_and_names_its_primary),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -452,26 +452,24 @@ static void full_command(struct command *command)
     command->config_size = 2;
 }
 
-static void test_every_field_of_a_command_travels(void **state)
+TEST(test_every_field_of_a_command_travels)
 {
     struct command in;
     struct command out;
     struct err err;
     size_t size;
 
-    (void)state;
     full_command(&in);
     size = command_encode(&in, bytes, sizeof bytes);
     test_ok(command_decode(bytes, size, &out, config_out, &err), &err);
     assert_int_equal(count_lost(&in, &out, sizeof in), COMMAND_PADDING);
 }
 
-static void test_every_field_of_the_state_travels(void **state)
+TEST(test_every_field_of_the_state_travels)
 {
     struct err err;
     size_t size;
 
-    (void)state;
     memset(&cluster_in, 1, sizeof cluster_in);
     cluster_in.phase = CLUSTER_SERVING;
     cluster_in.history_count = CLUSTER_HISTORY_MAX;
@@ -512,14 +510,13 @@ static void test_every_field_of_the_state_travels(void **state)
     assert_int_equal(count_lost(&cluster_in, &cluster_out, sizeof cluster_in), CLUSTER_PADDING);
 }
 
-static void test_every_field_of_a_message_travels(void **state)
+TEST(test_every_field_of_a_message_travels)
 {
     static struct ha_message in;
     static struct ha_message out;
     struct err err;
     size_t size;
 
-    (void)state;
     memset(&in, 1, sizeof in);
     in.kind = HA_MESSAGE_FORWARD;
     in.from = 0; /* In the frame. */
@@ -564,13 +561,12 @@ static void test_every_field_of_a_message_travels(void **state)
 
 /* Random round trips. */
 
-static void test_commands_come_back_as_they_were(void **state)
+TEST(test_commands_come_back_as_they_were)
 {
     static struct command in;
     static struct command out;
     struct err err;
 
-    (void)state;
     for (uint32_t i = 0; i < ROUNDS; i++) {
         size_t size;
 
@@ -587,11 +583,10 @@ static void test_commands_come_back_as_they_were(void **state)
     }
 }
 
-static void test_states_come_back_as_they_were(void **state)
+TEST(test_states_come_back_as_they_were)
 {
     struct err err;
 
-    (void)state;
     for (uint32_t i = 0; i < ROUNDS; i++) {
         size_t size;
 
@@ -605,12 +600,11 @@ static void test_states_come_back_as_they_were(void **state)
     }
 }
 
-static void test_a_new_state_comes_back_too(void **state)
+TEST(test_a_new_state_comes_back_too)
 {
     struct err err;
     size_t size;
 
-    (void)state;
     cluster_init(&cluster_in, 2000);
     size = cluster_encode(&cluster_in, bytes, sizeof bytes);
     assert_true(size > 0 && size < 200); /* What is zero costs nothing. */
@@ -618,13 +612,12 @@ static void test_a_new_state_comes_back_too(void **state)
     assert_memory_equal(&cluster_out, &cluster_in, sizeof cluster_in);
 }
 
-static void test_messages_come_back_as_they_were(void **state)
+TEST(test_messages_come_back_as_they_were)
 {
     static struct ha_message in;
     static struct ha_message out;
     struct err err;
 
-    (void)state;
     for (uint32_t i = 0; i < ROUNDS; i++) {
         size_t size;
 
@@ -640,7 +633,7 @@ static void test_messages_come_back_as_they_were(void **state)
     }
 }
 
-static void test_a_lease_round_is_short(void **state)
+TEST(test_a_lease_round_is_short)
 {
     static const struct ha_message round = {
         .kind = HA_MESSAGE_RENEW,
@@ -649,7 +642,6 @@ static void test_a_lease_round_is_short(void **state)
         .ttl_ms = 2000,
     };
 
-    (void)state;
     assert_in_range(ha_message_encode(&round, bytes, sizeof bytes), 1, 100);
 }
 
@@ -694,9 +686,8 @@ static size_t encode(size_t which, uint8_t *target, size_t size)
 }
 
 /* One of each, not too large to be cut at each byte. */
-static int set_up_samples(void **state)
+static void set_up_samples(void)
 {
-    (void)state;
     prng_init(&prng, 5);
     some_message(&message_in);
     some_command(&command_in);
@@ -704,12 +695,10 @@ static int set_up_samples(void **state)
     some_cluster(&cluster_in);
     cluster_in.history_count = 2;
     cluster_in.history[1] = cluster_in.last;
-    return 0;
 }
 
-static void test_what_does_not_fit_is_not_encoded(void **state)
+TEST_WITH(test_what_does_not_fit_is_not_encoded, set_up_samples, NULL)
 {
-    (void)state;
     for (size_t which = 0; which < ARRAY_SIZE(decoders); which++) {
         const size_t size = encode(which, bytes, sizeof bytes);
 
@@ -724,11 +713,10 @@ static void test_what_does_not_fit_is_not_encoded(void **state)
     }
 }
 
-static void test_input_cut_off_anywhere_is_refused(void **state)
+TEST_WITH(test_input_cut_off_anywhere_is_refused, set_up_samples, NULL)
 {
     struct err err;
 
-    (void)state;
     for (size_t which = 0; which < ARRAY_SIZE(decoders); which++) {
         const size_t size = encode(which, bytes, sizeof bytes);
 
@@ -746,12 +734,11 @@ static void test_input_cut_off_anywhere_is_refused(void **state)
 }
 
 /* Whatever comes in, what is accepted can be encoded again: nothing in it is out of bounds. */
-static void test_damaged_input_is_refused_or_within_bounds(void **state)
+TEST_WITH(test_damaged_input_is_refused_or_within_bounds, set_up_samples, NULL)
 {
     struct err err;
     struct prng damage;
 
-    (void)state;
     prng_init(&damage, 99);
     for (size_t which = 0; which < ARRAY_SIZE(decoders); which++) {
         const size_t size = encode(which, bytes, sizeof bytes);
@@ -773,12 +760,11 @@ static void test_damaged_input_is_refused_or_within_bounds(void **state)
     }
 }
 
-static void test_garbage_is_refused(void **state)
+TEST(test_garbage_is_refused)
 {
     uint8_t garbage[64];
     struct err err;
 
-    (void)state;
     prng_init(&prng, 3);
     for (uint32_t i = 0; i < 20000; i++) {
         const size_t size = prng_between(&prng, 0, sizeof garbage);
@@ -805,9 +791,8 @@ static void check_refused(size_t which, const char *literal, size_t size, const 
 
 #define REFUSED(which, literal, names) check_refused(which, literal, sizeof(literal) - 1, names)
 
-static void test_a_refusal_names_the_field(void **state)
+TEST(test_a_refusal_names_the_field)
 {
-    (void)state;
     REFUSED(0, "\x80", "\"kind\"");
     REFUSED(0, "\x90", "command is not a map");
     REFUSED(0, "\x81\xa4kind\xa1x", "\"kind\"");
@@ -877,13 +862,12 @@ static void test_a_refusal_names_the_field(void **state)
 
 /* A newer version has written it. What else the command says, its epoch above all, must be known.
  */
-static void test_a_text_that_is_too_long_is_left_out(void **state)
+TEST(test_a_text_that_is_too_long_is_left_out)
 {
     char text[CLUSTER_REASON_SIZE + 16];
     struct command command;
     struct err err;
 
-    (void)state;
     for (uint8_t length = CLUSTER_REASON_SIZE - 2; length <= CLUSTER_REASON_SIZE; length++) {
         memcpy(text, "\x82\xa4kind\x01\xa6reason\xd9", 15);
         text[15] = (char)length;
@@ -894,7 +878,7 @@ static void test_a_text_that_is_too_long_is_left_out(void **state)
     }
 }
 
-static void test_a_long_sentence_is_sent_once_and_read_in_both_forms(void **state)
+TEST(test_a_long_sentence_is_sent_once_and_read_in_both_forms)
 {
     static const char twice[] = "\202\244kind\003\246status\202\250progress\241a"
                                 "\256progress.whole\243abc";
@@ -903,7 +887,6 @@ static void test_a_long_sentence_is_sent_once_and_read_in_both_forms(void **stat
     struct err err;
     size_t size;
 
-    (void)state;
     memset(in.status.progress, 'x', sizeof in.status.progress - 1);
     size = ha_message_encode(&in, bytes, sizeof bytes);
     assert_null(memmem(bytes, size, ".whole", strlen(".whole")));
@@ -914,18 +897,16 @@ static void test_a_long_sentence_is_sent_once_and_read_in_both_forms(void **stat
     assert_string_equal(out.status.progress, "abc");
 }
 
-static void test_lists_longer_than_ours_are_refused(void **state)
+TEST(test_lists_longer_than_ours_are_refused)
 {
     char text[256] = "\x82\xa3ttl\x01\xa7history\xdc\x00\x41";
 
-    (void)state;
     memset(&text[17], '\x80', CLUSTER_HISTORY_MAX + 1);
     check_refused(1, text, 17 + CLUSTER_HISTORY_MAX + 1, "\"history\"");
 }
 
-static void test_a_count_that_promises_too_much_is_refused_at_once(void **state)
+TEST(test_a_count_that_promises_too_much_is_refused_at_once)
 {
-    (void)state;
     for (size_t which = 0; which < ARRAY_SIZE(decoders); which++) {
         REFUSED(which, "\xdf\xff\xff\xff\xff", "truncated");
         REFUSED(which, "\x81\xa7history\xdd\xff\xff\xff\xff", "truncated");
@@ -933,13 +914,12 @@ static void test_a_count_that_promises_too_much_is_refused_at_once(void **state)
     }
 }
 
-static void test_keys_of_a_newer_version_are_skipped(void **state)
+TEST(test_keys_of_a_newer_version_are_skipped)
 {
     static const char text[] = "\x84\xa4kind\x05\x07\x08\xa5newer\x92\x01\x02\xa4node\x09";
     struct command command;
     struct err err;
 
-    (void)state;
     test_ok(
         command_decode((const uint8_t *)text, sizeof text - 1, &command, config_out, &err), &err);
     assert_int_equal(command.kind, 5);
@@ -984,13 +964,12 @@ static const char old_status[] = "\202\244kind\003\246status\336\000\025\245star
 #define DECODE(decoder, text, out, err) \
     decoder((const uint8_t *)(text), sizeof(text) - 1, out, config_out, err)
 
-static void test_what_the_first_version_has_written_is_read(void **state)
+TEST(test_what_the_first_version_has_written_is_read)
 {
     static struct ha_message message;
     struct command command;
     struct err err;
 
-    (void)state;
     test_ok(DECODE(command_decode, old_grant, &command, &err), &err);
     assert_int_equal(command.kind, COMMAND_GRANT);
     assert_int_equal(command.epoch, 7);
@@ -1052,9 +1031,8 @@ static void check_unknown(const struct enumerator *which, uint32_t newer)
     assert_memory_equal(&out, &in, sizeof in);
 }
 
-static void test_an_enumerator_of_a_newer_version_reads_as_unknown(void **state)
+TEST(test_an_enumerator_of_a_newer_version_reads_as_unknown)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(enumerators); i++) {
         const uint32_t first = enumerators[i].newer;
 
@@ -1123,13 +1101,12 @@ static size_t find_bytes(const char *wanted, size_t size)
     return at;
 }
 
-static void test_no_status_of_a_newer_version_is_dropped(void **state)
+TEST(test_no_status_of_a_newer_version_is_dropped)
 {
     static struct ha_message in;
     static struct ha_message out;
     struct err err;
 
-    (void)state;
     for (uint32_t i = 0; i < 20 * ROUNDS; i++) {
         size_t size;
 
@@ -1154,12 +1131,11 @@ static void test_no_status_of_a_newer_version_is_dropped(void **state)
     }
 }
 
-static void test_a_snapshot_keeps_what_a_newer_version_has_put_there(void **state)
+TEST(test_a_snapshot_keeps_what_a_newer_version_has_put_there)
 {
     const struct command revoke = {.kind = COMMAND_REVOKE, .epoch = 1001, .reason = "lost"};
     struct err err;
 
-    (void)state;
     for (uint32_t i = 0; i < ROUNDS; i++) {
         size_t size;
         uint32_t unknown;
@@ -1187,24 +1163,22 @@ static void test_a_snapshot_keeps_what_a_newer_version_has_put_there(void **stat
     }
 }
 
-static void test_a_snapshot_with_too_much_that_is_unknown_is_refused(void **state)
+TEST(test_a_snapshot_with_too_much_that_is_unknown_is_refused)
 {
     const char head[] = "\x82\xa3ttl\x01\xa5newer\xc5\x40\x00";
 
-    (void)state;
     memcpy(bytes, head, sizeof head - 1);
     memset(&bytes[sizeof head - 1], 0, 0x4000);
     check_refused(1, (const char *)bytes, sizeof head - 1 + 0x4000, "does not know");
 }
 
-static void test_numbers_of_either_sign_fit_to_their_edges(void **state)
+TEST(test_numbers_of_either_sign_fit_to_their_edges)
 {
     static const int32_t priorities[] = {0, 1, -1, INT32_MIN, INT32_MAX};
     static struct ha_message in;
     static struct ha_message out;
     struct err err;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(priorities); i++) {
         in.kind = HA_MESSAGE_STATUS;
         in.status.failover_priority = priorities[i];
@@ -1218,44 +1192,9 @@ static void test_numbers_of_either_sign_fit_to_their_edges(void **state)
     }
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     prng_init(&prng, 1);
-    return 0;
 }
 
-#define TEST(name)    cmocka_unit_test_setup(name, set_up)
-#define SAMPLES(name) cmocka_unit_test_setup(name, set_up_samples)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_every_field_of_a_command_travels),
-        TEST(test_every_field_of_the_state_travels),
-        TEST(test_every_field_of_a_message_travels),
-        TEST(test_commands_come_back_as_they_were),
-        TEST(test_states_come_back_as_they_were),
-        TEST(test_a_new_state_comes_back_too),
-        TEST(test_messages_come_back_as_they_were),
-        TEST(test_a_lease_round_is_short),
-        SAMPLES(test_what_does_not_fit_is_not_encoded),
-        SAMPLES(test_input_cut_off_anywhere_is_refused),
-        SAMPLES(test_damaged_input_is_refused_or_within_bounds),
-        TEST(test_garbage_is_refused),
-        TEST(test_a_refusal_names_the_field),
-        TEST(test_a_text_that_is_too_long_is_left_out),
-        TEST(test_a_long_sentence_is_sent_once_and_read_in_both_forms),
-        TEST(test_lists_longer_than_ours_are_refused),
-        TEST(test_a_count_that_promises_too_much_is_refused_at_once),
-        TEST(test_keys_of_a_newer_version_are_skipped),
-        TEST(test_what_the_first_version_has_written_is_read),
-        TEST(test_an_enumerator_of_a_newer_version_reads_as_unknown),
-        TEST(test_no_status_of_a_newer_version_is_dropped),
-        TEST(test_a_snapshot_keeps_what_a_newer_version_has_put_there),
-        TEST(test_a_snapshot_with_too_much_that_is_unknown_is_refused),
-        TEST(test_numbers_of_either_sign_fit_to_their_edges),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+AROUND_EACH_TEST(set_up, NULL);

@@ -71,11 +71,10 @@ static bool one_rule_is_left(const struct lab *any)
     return lab_cluster(any)->sync_count == 1;
 }
 
-static void test_a_new_daemon_of_the_primary_waits_for_the_first_statuses(void **state)
+TEST(test_a_new_daemon_of_the_primary_waits_for_the_first_statuses)
 {
     uint32_t changes;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     changes = lab_count(lab, COMMAND_SYNC_BESIDE);
     lab_daemon_dies(lab, 1);
@@ -88,12 +87,11 @@ static void test_a_new_daemon_of_the_primary_waits_for_the_first_statuses(void *
     assert_int_equal(lab_count(lab, COMMAND_SYNC_BESIDE), changes);
 }
 
-static void test_a_new_daemon_of_a_standby_has_time_to_look_at_its_data(void **state)
+TEST(test_a_new_daemon_of_a_standby_has_time_to_look_at_its_data)
 {
     struct pg_facts *facts;
     uint32_t changes;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     changes = lab_count(lab, COMMAND_SYNC_BESIDE);
     facts = &lab_node(lab, 2)->pg.facts;
@@ -106,7 +104,7 @@ static void test_a_new_daemon_of_a_standby_has_time_to_look_at_its_data(void **s
     assert_int_equal(lab_count(lab, COMMAND_SYNC_BESIDE), changes);
 }
 
-static void test_the_mode_says_for_whom_commits_wait(void **state)
+TEST(test_the_mode_says_for_whom_commits_wait)
 {
     static const struct {
         enum ha_sync_mode mode;
@@ -118,7 +116,6 @@ static void test_the_mode_says_for_whom_commits_wait(void **state)
         {HA_SYNC_QUORUM, "ANY 1 (\"n2\",\"n3\")", "\"not_primary\""},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         running(3, cases[i].mode, false);
         assert_names(1, cases[i].primary);
@@ -128,9 +125,8 @@ static void test_the_mode_says_for_whom_commits_wait(void **state)
     }
 }
 
-static void test_commits_wait_for_nobody_who_is_not_there(void **state)
+TEST(test_commits_wait_for_nobody_who_is_not_there)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_power_off(lab, 2);
     lab_run(lab, 2 * TTL_MS);
@@ -142,9 +138,8 @@ static void test_commits_wait_for_nobody_who_is_not_there(void **state)
 }
 
 /* A machine that was let in, and whose daemon has ended before it said what it is. */
-static void test_a_learner_that_says_nothing_does_not_matter(void **state)
+TEST(test_a_learner_that_says_nothing_does_not_matter)
 {
-    (void)state;
     lab = lab_new(4);
     lab_node(lab, 4)->is_learner = true;
     lab_daemon_dies(lab, 4);
@@ -169,9 +164,8 @@ static const char *problem_of(uint64_t id)
     return NULL;
 }
 
-static void test_a_member_is_too_old_only_while_it_is_heard(void **state)
+TEST(test_a_member_is_too_old_only_while_it_is_heard)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 3)->old_version = PRODUCT_PREVIOUS_VERSION;
     lab_node(lab, 3)->old_level = 7;
@@ -191,9 +185,8 @@ static void test_a_member_is_too_old_only_while_it_is_heard(void **state)
     assert_null(strstr(problem_of(3), "0.6.0"));
 }
 
-static void test_a_new_node_of_a_version_that_is_too_old_gets_no_vote(void **state)
+TEST(test_a_new_node_of_a_version_that_is_too_old_gets_no_vote)
 {
-    (void)state;
     lab = lab_new(4);
     lab_node(lab, 4)->is_learner = true;
     lab_node(lab, 4)->old_version = "0.1.0";
@@ -211,9 +204,8 @@ static void test_a_new_node_of_a_version_that_is_too_old_gets_no_vote(void **sta
     assert_string_equal(problem_of(4), "");
 }
 
-static void test_commits_do_not_wait_for_a_standby_that_hangs(void **state)
+TEST(test_commits_do_not_wait_for_a_standby_that_hangs)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab->write_bytes = 100;
     lab_node(lab, 2)->pg.stalled = true;
@@ -228,9 +220,8 @@ static void test_commits_do_not_wait_for_a_standby_that_hangs(void **state)
 }
 
 /* The statuses are up to a second old, and clients write all the time. */
-static void test_a_small_limit_leaves_out_only_a_standby_that_lags(void **state)
+TEST(test_a_small_limit_leaves_out_only_a_standby_that_lags)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab->dynamic.maximum_sync_lag_bytes = 1;
     configure();
@@ -251,12 +242,11 @@ static void test_a_small_limit_leaves_out_only_a_standby_that_lags(void **state)
 }
 
 /* A daemon looks once in a second, and tells it up to a second later (seed 8278895). */
-static void test_a_small_limit_allows_for_the_age_of_a_position(void **state)
+TEST(test_a_small_limit_allows_for_the_age_of_a_position)
 {
     const uint64_t age_ms = 2100;
     uint32_t changes;
 
-    (void)state;
     running(2, HA_SYNC_ON, false);
     lab->dynamic.maximum_sync_lag_bytes = 1;
     configure();
@@ -273,9 +263,8 @@ static void test_a_small_limit_allows_for_the_age_of_a_position(void **state)
 }
 
 /* Seed 8800049. */
-static void test_wal_that_is_on_its_way_is_no_lag(void **state)
+TEST(test_wal_that_is_on_its_way_is_no_lag)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab->dynamic.maximum_sync_lag_bytes = 1;
     configure();
@@ -290,9 +279,8 @@ static void test_wal_that_is_on_its_way_is_no_lag(void **state)
     assert_names(1, "ANY 1 (\"n2\",\"n3\")");
 }
 
-static void test_people_read_that_a_connected_standby_gets_nothing(void **state)
+TEST(test_people_read_that_a_connected_standby_gets_nothing)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 5000);
@@ -302,9 +290,8 @@ static void test_people_read_that_a_connected_standby_gets_nothing(void **state)
 }
 
 /* It holds the clients back, so it is never more than a moment behind. */
-static void test_a_slow_standby_that_commits_wait_for_gives_way(void **state)
+TEST(test_a_slow_standby_that_commits_wait_for_gives_way)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab->dynamic.maximum_sync_lag_bytes = 10000;
     configure();
@@ -325,9 +312,8 @@ static bool first_node_waits_for_the_third(const struct lab *any)
     return any->nodes[0].pg.sync.count == 1 && any->nodes[0].pg.sync.standbys[0].node == 3;
 }
 
-static void test_the_proof_names_an_older_rule_that_still_counts(void **state)
+TEST(test_the_proof_names_an_older_rule_that_still_counts)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab_node(lab, 3)->pg.stalled = true;
     lab_node(lab, 2)->ha->settings.nosync = true;
@@ -338,9 +324,8 @@ static void test_the_proof_names_an_older_rule_that_still_counts(void **state)
         lab_cluster(lab)->last.proof, "commits of n1 waited for n3, and before that for n2;"));
 }
 
-static void test_the_next_primary_does_not_wait_for_a_standby_that_hangs(void **state)
+TEST(test_the_next_primary_does_not_wait_for_a_standby_that_hangs)
 {
-    (void)state;
     running(5, HA_SYNC_ON, false);
     assert_names(1, "\"n2\"");
     lab->write_bytes = 100;
@@ -353,9 +338,8 @@ static void test_the_next_primary_does_not_wait_for_a_standby_that_hangs(void **
     assert_names(3, "\"n4\"");
 }
 
-static void test_commits_wait_for_a_standby_that_replays(void **state)
+TEST(test_commits_wait_for_a_standby_that_replays)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     assert_names(1, "\"n2\"");
     lab_node(lab, 2)->pg.facts.replay_paused = true;
@@ -363,11 +347,10 @@ static void test_commits_wait_for_a_standby_that_replays(void **state)
     assert_names(1, "\"n3\"");
 }
 
-static void test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused(void **state)
+TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused)
 {
     const struct cluster_sync *rule;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 3)->pg.facts.replay_paused = true;
     lab_run(lab, TTL_MS);
@@ -379,9 +362,8 @@ static void test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_pause
     assert_int_equal(rule->standbys[0].node, 2); /* The primary itself: it waits for nobody. */
 }
 
-static void test_a_node_that_is_tagged_nosync_is_not_waited_for(void **state)
+TEST(test_a_node_that_is_tagged_nosync_is_not_waited_for)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 2)->settings.nosync = true;
     lab_daemon_dies(lab, 2);
@@ -391,9 +373,8 @@ static void test_a_node_that_is_tagged_nosync_is_not_waited_for(void **state)
     assert_names(1, "ANY 1 (\"n3\")");
 }
 
-static void test_an_operator_is_told_which_node_has_the_commits(void **state)
+TEST(test_an_operator_is_told_which_node_has_the_commits)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     lab_node(lab, 3)->ha->settings.nofailover = true;
     lab_node(lab, 2)->pg.gets_no_wal = true;
@@ -409,11 +390,10 @@ static void test_an_operator_is_told_which_node_has_the_commits(void **state)
     assert_non_null(strstr(lab_node(lab, lab->leader)->ha->leader.no_grant_reason, "fix \"n3\""));
 }
 
-static void test_a_standby_that_is_cut_off_does_not_call_itself_synchronous(void **state)
+TEST(test_a_standby_that_is_cut_off_does_not_call_itself_synchronous)
 {
     struct ha_health health;
 
-    (void)state;
     running(3, HA_SYNC_ON, false);
     ha_health(lab_node(lab, 2)->ha, lab->now_ms, &health);
     assert_true(health.sync_standby);
@@ -423,20 +403,18 @@ static void test_a_standby_that_is_cut_off_does_not_call_itself_synchronous(void
     assert_false(health.sync_standby);
 }
 
-static void test_a_standby_that_keeps_clients_out_takes_no_reads(void **state)
+TEST(test_a_standby_that_keeps_clients_out_takes_no_reads)
 {
     struct ha_health health;
 
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab_node(lab, 2)->ha->facts.keeps_clients_out = true;
     ha_health(lab_node(lab, 2)->ha, lab->now_ms, &health);
     assert_true(health.running && !health.replica);
 }
 
-static void test_commits_do_not_wait_for_a_standby_that_has_a_twin(void **state)
+TEST(test_commits_do_not_wait_for_a_standby_that_has_a_twin)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 2)->pg.has_twin = true;
     lab_run(lab, 3 * TTL_MS);
@@ -446,11 +424,10 @@ static void test_commits_do_not_wait_for_a_standby_that_has_a_twin(void **state)
     assert_names(1, "ANY 1 (\"n2\",\"n3\")");
 }
 
-static void test_a_node_that_was_removed_confirms_nothing(void **state)
+TEST(test_a_node_that_was_removed_confirms_nothing)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     node = lab_node(lab, 3);
     node->cut = node->left_out = true;
@@ -462,9 +439,8 @@ static void test_a_node_that_was_removed_confirms_nothing(void **state)
     lab_until(lab, lab_all_is_well, 10000);
 }
 
-static void test_a_new_name_counts_only_after_a_pause(void **state)
+TEST(test_a_new_name_counts_only_after_a_pause)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab->dynamic.pause = true;
     configure();
@@ -479,9 +455,8 @@ static void test_a_new_name_counts_only_after_a_pause(void **state)
 }
 
 /* A new daemon cannot see whether the checkpointer has read the names. */
-static void test_postgresql_is_told_that_commits_only_begin_to_wait(void **state)
+TEST(test_postgresql_is_told_that_commits_only_begin_to_wait)
 {
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     lab->dynamic.sync_mode = HA_SYNC_ON;
     configure();
@@ -494,9 +469,8 @@ static void test_postgresql_is_told_that_commits_only_begin_to_wait(void **state
     assert_false(lab_node(lab, 1)->pg.sync.begins);
 }
 
-static void test_commits_rather_wait_for_a_standby_whose_watchdog_works(void **state)
+TEST(test_commits_rather_wait_for_a_standby_whose_watchdog_works)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab_node(lab, 2)->pg.facts.watchdog_failed = true;
     lab_run(lab, 3 * TTL_MS);
@@ -512,9 +486,8 @@ static void give_priority(uint64_t id, int32_t priority)
     lab_run(lab, 3 * TTL_MS);
 }
 
-static void test_commits_wait_for_the_standby_with_the_highest_priority(void **state)
+TEST(test_commits_wait_for_the_standby_with_the_highest_priority)
 {
-    (void)state;
     running(4, HA_SYNC_ON, false);
     assert_names(1, "\"n2\"");
     give_priority(4, 2);
@@ -530,9 +503,8 @@ static void test_commits_wait_for_the_standby_with_the_highest_priority(void **s
 }
 
 /* What the old standby has may have been acknowledged, and the new one does not have it yet. */
-static void test_the_old_rule_stays_until_the_new_standby_has_everything(void **state)
+TEST(test_the_old_rule_stays_until_the_new_standby_has_everything)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab->write_bytes = 100;
     lab_node(lab, 3)->pg.stalled = true;
@@ -551,9 +523,8 @@ static void test_the_old_rule_stays_until_the_new_standby_has_everything(void **
 }
 
 /* PostgreSQL is told at once, and may take its time. */
-static void test_the_old_rule_stays_until_postgresql_follows_the_new_one(void **state)
+TEST(test_the_old_rule_stays_until_postgresql_follows_the_new_one)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab_node(lab, 1)->pg.ignores_sync = true;
     lab_power_off(lab, 2);
@@ -573,18 +544,16 @@ static void check_last_one(bool strict, const char *names)
     assert_names(1, names);
 }
 
-static void test_without_a_standby_commits_go_on_or_wait(void **state)
+TEST(test_without_a_standby_commits_go_on_or_wait)
 {
-    (void)state;
     check_last_one(false, "");
     check_last_one(true, "ANY 1 (\"n2\",\"n3\")");
 }
 
 /* With synchronous_mode_strict they wait for one that is tagged nosync if there is no other. The
  * nodes that are lost by then prove nothing, so the rule does not name them. */
-static void test_strict_commits_on_a_nosync_replica_survive_two_failures(void **state)
+TEST(test_strict_commits_on_a_nosync_replica_survive_two_failures)
 {
-    (void)state;
     running(5, HA_SYNC_ON, true);
     for (uint64_t id = 3; id <= 5; id++) {
         lab_daemon_dies(lab, id);
@@ -603,12 +572,11 @@ static void test_strict_commits_on_a_nosync_replica_survive_two_failures(void **
 
 /* It lost power in between. If it told an older epoch, a node without these commits would seem to
  * have more. */
-static void test_a_standby_tells_the_epoch_that_its_record_does_not_name_yet(void **state)
+TEST(test_a_standby_tells_the_epoch_that_its_record_does_not_name_yet)
 {
     struct ha_status status;
     struct pg_facts *facts;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_power_off(lab, 1);
     lab_run(lab, 3 * TTL_MS);
@@ -626,9 +594,8 @@ static bool second_node_is_promoted(const struct lab *any)
 }
 
 /* If it loses power before its own first commit, its record alone tells whose commits it has. */
-static void test_a_promotion_first_records_the_epoch_that_it_continues(void **state)
+TEST(test_a_promotion_first_records_the_epoch_that_it_continues)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_power_off(lab, 1);
     lab_until(lab, second_node_is_promoted, 3 * TTL_MS);
@@ -646,9 +613,8 @@ static bool second_node_is_up(const struct lab *any)
 }
 
 /* They are on its disk only, and their client has been told that they are there. */
-static void test_commits_that_waited_for_nobody_survive_the_primary(void **state)
+TEST(test_commits_that_waited_for_nobody_survive_the_primary)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     assert_string_equal(problem_of(1), "");
     lab_power_off(lab, 3);
@@ -702,9 +668,8 @@ static bool third_node_is_cloned(const struct lab *any)
 
 /* Else a commit might be on the primary alone, and the loss of this one node would be one too many.
  */
-static void test_a_replica_is_not_rebuilt_while_commits_wait_for_it(void **state)
+TEST(test_a_replica_is_not_rebuilt_while_commits_wait_for_it)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_local(lab, 3, HA_LOCAL_REINIT, 1);
     lab_until(lab, third_node_is_cloned, TTL_MS);
@@ -715,9 +680,8 @@ static void test_a_replica_is_not_rebuilt_while_commits_wait_for_it(void **state
 }
 
 /* With synchronous_mode_strict they wait for it until another one is there. */
-static void test_the_last_replica_can_be_rebuilt(void **state)
+TEST(test_the_last_replica_can_be_rebuilt)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     lab_node(lab, 2)->pg.gets_no_wal = true;
     lab_postgres_dies(lab, 2);
@@ -728,9 +692,8 @@ static void test_the_last_replica_can_be_rebuilt(void **state)
 }
 
 /* A copy made since may lack what the directory before it had. */
-static void test_a_pledge_with_another_data_directory_does_not_count(void **state)
+TEST(test_a_pledge_with_another_data_directory_does_not_count)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_power_off(lab, 1);
     lab_node(lab, 3)->pg.facts.record.data_dir_id++;
@@ -740,9 +703,8 @@ static void test_a_pledge_with_another_data_directory_does_not_count(void **stat
 
 /* The first node comes back without its data, and the third one is rewound. So nobody but the
  * second node has a data directory that the oldest rule names. */
-static void test_a_second_failure_before_anybody_follows_needs_no_operator(void **state)
+TEST(test_a_second_failure_before_anybody_follows_needs_no_operator)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 200);
@@ -766,9 +728,8 @@ static bool third_grant_is_decided(const struct lab *any)
 }
 
 /* As above, but the second node fails once more, before it has served again. */
-static void test_a_grant_that_failed_does_not_undo_the_proof_of_one_that_served(void **state)
+TEST(test_a_grant_that_failed_does_not_undo_the_proof_of_one_that_served)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 200);
@@ -791,9 +752,8 @@ static void test_a_grant_that_failed_does_not_undo_the_proof_of_one_that_served(
 }
 
 /* The rule of the second primary names the third node, but this lacks commits of the first one. */
-static void test_an_older_rule_is_not_proven_for_a_node_behind_the_last_grant(void **state)
+TEST(test_an_older_rule_is_not_proven_for_a_node_behind_the_last_grant)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 200);
@@ -814,9 +774,8 @@ static bool first_node_is_rewound(const struct lab *any)
 }
 
 /* Decision 0039: no rule of the second primary names the old id of the first one. */
-static void test_a_failover_soon_after_a_rewind_needs_no_operator(void **state)
+TEST(test_a_failover_soon_after_a_rewind_needs_no_operator)
 {
-    (void)state;
     for (uint64_t after_ms = 0; after_ms <= TTL_MS; after_ms += 50) {
         uint64_t old_id;
 
@@ -841,9 +800,8 @@ static bool first_node_hears_of_its_successor(const struct lab *any)
 }
 
 /* Its successor waits for nobody, which is no rule for the old one. */
-static void test_a_primary_that_was_followed_acknowledges_nothing(void **state)
+TEST(test_a_primary_that_was_followed_acknowledges_nothing)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab_node(lab, 3)->settings.nosync = true;
     lab_daemon_dies(lab, 3);
@@ -856,9 +814,8 @@ static void test_a_primary_that_was_followed_acknowledges_nothing(void **state)
 }
 
 /* No rule is left then that could name another owner. */
-static void test_it_acknowledges_nothing_without_synchronous_commits_either(void **state)
+TEST(test_it_acknowledges_nothing_without_synchronous_commits_either)
 {
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     lab_pause_machine(lab, 1, 3 * TTL_MS);
     lab_node(lab, 1)->pg.hangs = true; /* Its stop. */
@@ -867,9 +824,8 @@ static void test_it_acknowledges_nothing_without_synchronous_commits_either(void
 }
 
 /* The first rule in the log is that nobody is waited for. */
-static void test_a_primary_follows_its_rule_while_its_daemon_reads_the_log_anew(void **state)
+TEST(test_a_primary_follows_its_rule_while_its_daemon_reads_the_log_anew)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     lab_daemon_dies(lab, 1);
     lab_run(lab, 200);
@@ -908,19 +864,17 @@ static void check_reads_after_crash(bool strict_reads, bool role_commits_alone)
     assert_int_equal(lab_primary(lab), 1);
 }
 
-static void test_a_primary_that_crashed_is_read_when_a_standby_has_everything(void **state)
+TEST(test_a_primary_that_crashed_is_read_when_a_standby_has_everything)
 {
-    (void)state;
     check_reads_after_crash(false, false);
     check_reads_after_crash(true, false);
     check_reads_after_crash(false, true);
 }
 
-static void test_a_daemon_without_its_log_tells_a_server_that_is_promoted_nothing(void **state)
+TEST(test_a_daemon_without_its_log_tells_a_server_that_is_promoted_nothing)
 {
     struct lab_node *node;
 
-    (void)state;
     running(3, HA_SYNC_ON, false);
     node = lab_node(lab, 2);
     lab_daemon_dies(lab, 2);
@@ -934,9 +888,8 @@ static void test_a_daemon_without_its_log_tells_a_server_that_is_promoted_nothin
     assert_int_equal(node->pg.sync.wanted, 1);
 }
 
-static void test_nobody_takes_over_who_may_lack_a_commit(void **state)
+TEST(test_nobody_takes_over_who_may_lack_a_commit)
 {
-    (void)state;
     lose_primary_and_a_standby();
     lab_power_on(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
@@ -957,9 +910,8 @@ static void assert_proof(const char *begin)
     assert_int_equal(sync_proof_holds(&grant), sync_proof_holds(&older));
 }
 
-static void test_an_operator_may_name_one_that_may_lack_a_commit(void **state)
+TEST(test_an_operator_may_name_one_that_may_lack_a_commit)
 {
-    (void)state;
     lose_primary_and_a_standby();
     lab_ask(
         lab, 2,
@@ -984,18 +936,16 @@ static void begin_the_mode_while_standbys_hang(void)
     assert_int_equal(lab_cluster(lab)->sync_count, 2);
 }
 
-static void test_commits_from_before_the_synchronous_mode_have_no_proof(void **state)
+TEST(test_commits_from_before_the_synchronous_mode_have_no_proof)
 {
-    (void)state;
     begin_the_mode_while_standbys_hang();
     lab_power_off(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
     assert_proof("none, commits may be lost: commits of n1 waited for n2 or n3");
 }
 
-static void test_the_last_primary_itself_proves_commits_from_before_the_mode(void **state)
+TEST(test_the_last_primary_itself_proves_commits_from_before_the_mode)
 {
-    (void)state;
     begin_the_mode_while_standbys_hang();
     lab_power_off(lab, 1);
     lab_power_off(lab, 3);
@@ -1006,12 +956,11 @@ static void test_the_last_primary_itself_proves_commits_from_before_the_mode(voi
 }
 
 /* An operator may give commits up, and does not thereby make the old primary stop any sooner. */
-static void test_who_may_lack_a_commit_waits_for_the_lease(void **state)
+TEST(test_who_may_lack_a_commit_waits_for_the_lease)
 {
     uint64_t lost_ms;
     uint64_t behind;
 
-    (void)state;
     running(3, HA_SYNC_ON, false);
     behind = cluster_newest_sync(lab_cluster(lab))->standbys[0].node == 2 ? 3 : 2;
     lab_node(lab, behind)->pg.stalled = true;
@@ -1031,9 +980,8 @@ static void test_who_may_lack_a_commit_waits_for_the_lease(void **state)
 }
 
 /* It lags more than asynchronous replication allows, and lacks nothing that was acknowledged. */
-static void test_a_lag_does_not_matter_if_all_commits_were_synchronous(void **state)
+TEST(test_a_lag_does_not_matter_if_all_commits_were_synchronous)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab->write_bytes = 0;
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
@@ -1044,9 +992,8 @@ static void test_a_lag_does_not_matter_if_all_commits_were_synchronous(void **st
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
 }
 
-static void test_after_a_failover_one_rule_is_left(void **state)
+TEST(test_after_a_failover_one_rule_is_left)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_power_off(lab, 1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
@@ -1061,11 +1008,10 @@ static bool older_is_over(const struct lab *any)
 }
 
 /* Whoever can acknowledge nothing any more need not be waited for. */
-static void test_with_a_proof_a_lost_primary_is_replaced_before_its_lease_ends(void **state)
+TEST(test_with_a_proof_a_lost_primary_is_replaced_before_its_lease_ends)
 {
     uint64_t lost_ms;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lost_ms = lab->now_ms;
     lab_power_off(lab, 1);
@@ -1079,9 +1025,8 @@ static void test_with_a_proof_a_lost_primary_is_replaced_before_its_lease_ends(v
 }
 
 /* Its users could still read there, and it says at once that it is no primary. */
-static void test_a_primary_that_is_cut_off_and_replaced_ends_with_its_lease(void **state)
+TEST(test_a_primary_that_is_cut_off_and_replaced_ends_with_its_lease)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 1)->cut = true;
     lab_run(lab, TTL_MS / 2 + 200);
@@ -1105,11 +1050,10 @@ static void role_commits_alone(void)
     lab_node(lab, 3)->pg.facts.commits_alone = true;
 }
 
-static void test_without_a_proof_the_next_primary_waits_for_the_lease(void **state)
+TEST(test_without_a_proof_the_next_primary_waits_for_the_lease)
 {
     static void (*const reasons[])(void) = {reads_strictly, role_commits_alone};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(reasons); i++) {
         uint64_t lost_ms;
 
@@ -1152,7 +1096,7 @@ static void starve_daemon(void)
 }
 
 /* Rule 26. Three missed rounds are enough, if nothing says that the primary still lives. */
-static void test_a_steady_primary_is_suspected_sooner_if_nothing_comes_from_it(void **state)
+TEST(test_a_steady_primary_is_suspected_sooner_if_nothing_comes_from_it)
 {
     static const struct {
         void (*fault)(void);
@@ -1168,7 +1112,6 @@ static void test_a_steady_primary_is_suspected_sooner_if_nothing_comes_from_it(v
         {starve_daemon,  40, TTL_MS / 2,      TTL_MS * 6 / 10},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         uint64_t begin_ms;
 
@@ -1183,11 +1126,10 @@ static void test_a_steady_primary_is_suspected_sooner_if_nothing_comes_from_it(v
     }
 }
 
-static void test_nobody_waits_for_the_pledge_of_a_lost_primary(void **state)
+TEST(test_nobody_waits_for_the_pledge_of_a_lost_primary)
 {
     static void (*const faults[])(void) = {cut_off, kill_node};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(faults); i++) {
         running(3, HA_SYNC_QUORUM, false);
         lab_run(lab, 40 * TTL_MS);
@@ -1201,9 +1143,8 @@ static void test_nobody_waits_for_the_pledge_of_a_lost_primary(void **state)
 
 /* Raft chooses a leader as soon as it has lost the connection. If that one hands over to the lost
  * primary, nothing can be decided until it gives up. */
-static void test_a_lost_primary_is_not_made_leader(void **state)
+TEST(test_a_lost_primary_is_not_made_leader)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_run(lab, 40 * TTL_MS);
     assert_int_equal(lab->leader, 1);
@@ -1215,11 +1156,10 @@ static void test_a_lost_primary_is_not_made_leader(void **state)
 }
 
 /* A node that gets no message wakes up by itself when the silence means more than before. */
-static void test_a_silent_primary_is_doubted_in_time(void **state)
+TEST(test_a_silent_primary_is_doubted_in_time)
 {
     uint64_t silent_since_ms;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_run(lab, 40 * TTL_MS);
     silent_since_ms = lab->now_ms;
@@ -1239,9 +1179,8 @@ static bool first_node_was_replaced(const struct lab *any)
 }
 
 /* People go back at once when the node is there again. */
-static void test_a_switchover_need_not_wait_for_the_lease_before(void **state)
+TEST(test_a_switchover_need_not_wait_for_the_lease_before)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab->dynamic.ttl_ms = 20000;
     configure();
@@ -1269,9 +1208,8 @@ static uint64_t removed_now(void)
     return lab_node(lab, primary)->update.remove_member;
 }
 
-static void test_the_membership_changes_when_the_old_lease_is_over(void **state)
+TEST(test_the_membership_changes_when_the_old_lease_is_over)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_power_off(lab, 1);
     lab_until(lab, first_node_was_replaced, 5 * TTL_MS);
@@ -1288,9 +1226,8 @@ static bool visitor_has_joined(const struct lab *any)
     return any->visitor_joined;
 }
 
-static void test_a_node_joins_when_the_old_lease_is_over(void **state)
+TEST(test_a_node_joins_when_the_old_lease_is_over)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_power_off(lab, 1);
     lab_until(lab, first_node_was_replaced, 5 * TTL_MS);
@@ -1301,9 +1238,8 @@ static void test_a_node_joins_when_the_old_lease_is_over(void **state)
 }
 
 /* Rule 24: without a rule that keeps the old primary from it, both could acknowledge commits. */
-static void test_the_mode_is_switched_off_when_the_old_lease_is_over(void **state)
+TEST(test_the_mode_is_switched_off_when_the_old_lease_is_over)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_power_off(lab, 1);
     lab_until(lab, first_node_was_replaced, 5 * TTL_MS);
@@ -1317,14 +1253,11 @@ static void test_the_mode_is_switched_off_when_the_old_lease_is_over(void **stat
     assert_int_equal(lab_cluster(lab)->sync_count, 0);
 }
 
-#define TEST(name) cmocka_unit_test(name)
-
 /* Only n2 has the last commits. The old copy of n1's files has even less than n3. */
-static void test_a_primary_whose_files_were_rolled_back_proves_nothing(void **state)
+TEST(test_a_primary_whose_files_were_rolled_back_proves_nothing)
 {
     struct lab_pg *primary;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     primary = &lab_node(lab, 1)->pg;
     lab_node(lab, 3)->pg.stalled = true;
@@ -1344,9 +1277,8 @@ static void test_a_primary_whose_files_were_rolled_back_proves_nothing(void **st
 }
 
 /* Somebody has emptied synchronous_standby_names while no standby got WAL. */
-static void test_standbys_prove_nothing_about_commits_that_did_not_wait(void **state)
+TEST(test_standbys_prove_nothing_about_commits_that_did_not_wait)
 {
-    (void)state;
     for (int has_arrived = 0; has_arrived <= 1; has_arrived++) {
         struct lab_pg *primary;
 
@@ -1369,9 +1301,8 @@ static void test_standbys_prove_nothing_about_commits_that_did_not_wait(void **s
 
 /* It told of these commits under its old epoch, when it had the new grant already (seed 4264936).
  */
-static void test_commits_that_did_not_wait_count_after_a_grant_to_the_same_primary(void **state)
+TEST(test_commits_that_did_not_wait_count_after_a_grant_to_the_same_primary)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     lab_local(lab, 1, HA_LOCAL_RESTART, 7);
     lab_run(lab, 5 * TTL_MS);
@@ -1393,12 +1324,11 @@ static void test_commits_that_did_not_wait_count_after_a_grant_to_the_same_prima
 }
 
 /* A block of its WAL is damaged, and replay ends there after the power cut. */
-static void test_a_standby_that_has_lost_wal_proves_nothing(void **state)
+TEST(test_a_standby_that_has_lost_wal_proves_nothing)
 {
     static struct ha_view view;
     struct lab_pg *standby;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     standby = &lab_node(lab, 2)->pg;
     lab_node(lab, 3)->pg.stalled = true;
@@ -1420,11 +1350,10 @@ static void test_a_standby_that_has_lost_wal_proves_nothing(void **state)
     assert_int_equal(lab_primary(lab), 1);
 }
 
-static void test_a_backup_of_the_primary_makes_no_standby_complete(void **state)
+TEST(test_a_backup_of_the_primary_makes_no_standby_complete)
 {
     struct lab_pg *primary;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     primary = &lab_node(lab, 1)->pg;
     lab_node(lab, 3)->pg.stalled = true;
@@ -1440,12 +1369,11 @@ static void test_a_backup_of_the_primary_makes_no_standby_complete(void **state)
 }
 
 /* The replica that has all commits has not replayed them, so nothing else shows what is missing. */
-static void test_other_files_do_not_go_on_in_the_place_of_the_primary(void **state)
+TEST(test_other_files_do_not_go_on_in_the_place_of_the_primary)
 {
     struct lab_pg *primary;
     struct lab_pg *standby;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     primary = &lab_node(lab, 1)->pg;
     standby = &lab_node(lab, 2)->pg;
@@ -1464,12 +1392,11 @@ static void test_other_files_do_not_go_on_in_the_place_of_the_primary(void **sta
 }
 
 /* Its standbys lag, so no other node shows the loss. People have to decide. */
-static void test_a_primary_that_has_lost_wal_does_not_go_on_by_itself(void **state)
+TEST(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself)
 {
     static struct ha_view view;
     struct lab_pg *primary;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     primary = &lab_node(lab, 1)->pg;
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
@@ -1497,11 +1424,10 @@ static bool second_is_granted(const struct lab *any)
 }
 
 /* It lost power after its first commits and before SERVING. It still has the grant's position. */
-static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
+TEST(test_a_grantee_that_has_lost_wal_does_not_start_again)
 {
     struct lab_pg *grantee;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     grantee = &lab_node(lab, 2)->pg;
     lab_power_off(lab, 1);
@@ -1518,11 +1444,10 @@ static void test_a_grantee_that_has_lost_wal_does_not_start_again(void **state)
 }
 
 /* Such a cluster has a mark only after a promotion that ended too early. */
-static void test_an_asynchronous_grantee_with_damaged_wal_does_not_start_again(void **state)
+TEST(test_an_asynchronous_grantee_with_damaged_wal_does_not_start_again)
 {
     struct lab_pg *grantee;
 
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     grantee = &lab_node(lab, 2)->pg;
     lab_power_off(lab, 1);
@@ -1535,9 +1460,8 @@ static void test_an_asynchronous_grantee_with_damaged_wal_does_not_start_again(v
     assert_int_equal(lab_primary(lab), 3);
 }
 
-static void test_nobody_is_rebuilt_while_the_primary_of_a_paused_cluster_is_lost(void **state)
+TEST(test_nobody_is_rebuilt_while_the_primary_of_a_paused_cluster_is_lost)
 {
-    (void)state;
     running(3, HA_SYNC_ON, true);
     lab->dynamic.pause = true;
     configure();
@@ -1548,9 +1472,8 @@ static void test_nobody_is_rebuilt_while_the_primary_of_a_paused_cluster_is_lost
     assert_int_equal(lab_reply(lab, 2, 7)->code, 503);
 }
 
-static void test_the_next_primary_does_not_wait_for_a_silent_node_if_there_is_another(void **state)
+TEST(test_the_next_primary_does_not_wait_for_a_silent_node_if_there_is_another)
 {
-    (void)state;
     lab = lab_new(4);
     lab->dynamic.ttl_ms = 20000;
     settle(HA_SYNC_ON, false);
@@ -1561,11 +1484,10 @@ static void test_the_next_primary_does_not_wait_for_a_silent_node_if_there_is_an
     assert_int_equal(lab_newest(lab, COMMAND_HANDOVER)->command.sync.standbys[0].node, 4);
 }
 
-static void test_people_are_told_to_wait_for_a_last_primary_that_recovers(void **state)
+TEST(test_people_are_told_to_wait_for_a_last_primary_that_recovers)
 {
     static struct ha_view view;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
     lab_run(lab, 10000);
@@ -1583,11 +1505,10 @@ static bool second_is_writable(const struct lab *any)
     return any->nodes[1].pg.facts.writable;
 }
 
-static void test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_record(void **state)
+TEST(test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_record)
 {
     struct lab_pg *grantee;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     grantee = &lab_node(lab, 2)->pg;
     grantee->promote_ms = 300;
@@ -1611,9 +1532,8 @@ static bool first_waits_for_a_person(const struct lab *any)
 }
 
 /* What is left of its WAL is on the line of the next primary, or goes past it. */
-static void test_a_primary_that_has_lost_wal_neither_follows_nor_is_rewound(void **state)
+TEST(test_a_primary_that_has_lost_wal_neither_follows_nor_is_rewound)
 {
-    (void)state;
     for (uint32_t i = 0; i < 4; i++) {
         const bool goes_past = i % 2 == 1;
         const bool hides_end = i / 2 == 1;
@@ -1664,11 +1584,10 @@ static void lose_wal_and_the_best_replica(void)
     lab_run(lab, 5 * TTL_MS);
 }
 
-static void test_no_replica_follows_a_named_primary_that_had_lost_wal(void **state)
+TEST(test_no_replica_follows_a_named_primary_that_had_lost_wal)
 {
     static struct ha_view view;
 
-    (void)state;
     lose_wal_and_the_best_replica();
     ha_view(lab_node(lab, 3)->ha, lab->now_ms, &view);
     assert_non_null(strstr(view.problem, "\"n1\" has lost WAL, so its tables may be damaged"));
@@ -1690,11 +1609,10 @@ static void test_no_replica_follows_a_named_primary_that_had_lost_wal(void **sta
 }
 
 /* Its daemon stood still, so nobody has cut its stream from the same node. */
-static void test_a_replica_that_has_streamed_from_torn_tables_is_no_candidate(void **state)
+TEST(test_a_replica_that_has_streamed_from_torn_tables_is_no_candidate)
 {
     struct lab_node *node;
 
-    (void)state;
     lose_wal_and_the_best_replica();
     name_in_a_failover(1);
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
@@ -1746,17 +1664,15 @@ static const char *fail_to_promote_the_named_node(uint64_t outage_ms)
     return cluster_outcome(lab_cluster(lab), 7)->text;
 }
 
-static void test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof(void **state)
+TEST(test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof)
 {
-    (void)state;
     assert_non_null(strstr(fail_to_promote_the_named_node(100), "instead of \"n1\""));
     assert_non_null(strstr(fail_to_promote_the_named_node(10 * TTL_MS), "retry"));
 }
 
 /* The request waits for the named node to catch up, and the primary is lost meanwhile. */
-static void test_a_failover_from_a_healthy_primary_is_no_leave_to_lose_commits(void **state)
+TEST(test_a_failover_from_a_healthy_primary_is_no_leave_to_lose_commits)
 {
-    (void)state;
     running(3, HA_SYNC_ON, false);
     assert_names(1, "\"n2\"");
     lab_node(lab, 3)->pg.stalled = true;
@@ -1781,9 +1697,8 @@ static void reset_wal(uint64_t id)
     pg->facts.is_minimal = pg->facts.was_primary = pg->facts.shut_down_cleanly = true;
 }
 
-static void test_a_replica_takes_over_from_a_primary_whose_wal_was_reset(void **state)
+TEST(test_a_replica_takes_over_from_a_primary_whose_wal_was_reset)
 {
-    (void)state;
     for (enum ha_sync_mode mode = HA_SYNC_OFF; mode <= HA_SYNC_QUORUM; mode++) {
         running(3, mode, false);
         for (uint64_t id = 1; id <= 3; id++) {
@@ -1801,9 +1716,8 @@ static void test_a_replica_takes_over_from_a_primary_whose_wal_was_reset(void **
     }
 }
 
-static void test_a_node_whose_wal_was_reset_serves_only_if_it_is_named(void **state)
+TEST(test_a_node_whose_wal_was_reset_serves_only_if_it_is_named)
 {
-    (void)state;
     running(1, HA_SYNC_OFF, false);
     lab_power_off(lab, 1);
     reset_wal(1);
@@ -1817,11 +1731,10 @@ static void test_a_node_whose_wal_was_reset_serves_only_if_it_is_named(void **st
 }
 
 /* Somebody had emptied pg_wal, so the reset has moved the end back. */
-static void test_no_replica_follows_a_primary_whose_wal_was_reset(void **state)
+TEST(test_no_replica_follows_a_primary_whose_wal_was_reset)
 {
     struct lab_pg *primary;
 
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     primary = &lab_node(lab, 1)->pg;
     lab_power_off(lab, 3);
@@ -1841,9 +1754,8 @@ static void test_no_replica_follows_a_primary_whose_wal_was_reset(void **state)
     assert_int_equal(lab_node(lab, 3)->pg.clone_count, 2); /* The first one had made it. */
 }
 
-static void test_a_grantee_whose_wal_was_reset_refuses(void **state)
+TEST(test_a_grantee_whose_wal_was_reset_refuses)
 {
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     lab_power_off(lab, 1);
     lab_until(lab, second_is_granted, 10 * TTL_MS);
@@ -1857,9 +1769,8 @@ static void test_a_grantee_whose_wal_was_reset_refuses(void **state)
 }
 
 /* It has the id of the files that were granted, and as much WAL as the grant asks for. */
-static void test_a_backup_in_the_place_of_the_grantee_is_not_promoted(void **state)
+TEST(test_a_backup_in_the_place_of_the_grantee_is_not_promoted)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, true);
     lab_power_off(lab, 1);
     lab_until(lab, second_is_granted, 10 * TTL_MS);
@@ -1872,9 +1783,8 @@ static void test_a_backup_in_the_place_of_the_grantee_is_not_promoted(void **sta
 }
 
 /* It has lost WAL, and replay has still to show where its WAL ends. */
-static void test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark(void **state)
+TEST(test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark)
 {
-    (void)state;
     for (uint64_t lost_bytes = 0; lost_bytes <= 1000; lost_bytes += 1000) {
         struct lab_pg *grantee;
 
@@ -1899,9 +1809,8 @@ static void test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mar
 
 /* pg_waldump does not find the end of its damaged WAL. Its standbys lag, and do not show the loss.
  */
-static void test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place(void **state)
+TEST(test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place)
 {
-    (void)state;
     for (uint64_t lost_bytes = 0; lost_bytes <= 1000; lost_bytes += 1000) {
         struct lab_pg *primary;
 
@@ -1922,11 +1831,10 @@ static void test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place
 }
 
 /* The standby that is missing may have more WAL. On another timeline this would show. */
-static void test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing(void **state)
+TEST(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing)
 {
     uint32_t timeline;
 
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     timeline = lab_node(lab, 1)->pg.timeline;
     for (uint64_t id = 1; id <= 3; id++) {
@@ -1947,11 +1855,10 @@ static bool second_epoch_is_granted(const struct lab *any)
 }
 
 /* The primary comes back with less WAL than a standby that is still down (seed 665). */
-static void test_old_wal_behind_a_promotion_is_not_of_its_epoch(void **state)
+TEST(test_old_wal_behind_a_promotion_is_not_of_its_epoch)
 {
     struct pg_position end;
 
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     for (uint64_t id = 1; id <= 3; id++) {
         lab_power_off(lab, id);
@@ -1967,9 +1874,8 @@ static void test_old_wal_behind_a_promotion_is_not_of_its_epoch(void **state)
 }
 
 /* Its WAL senders end some seconds before its postmaster. */
-static void test_standbys_take_over_from_a_primary_whose_disk_has_failed(void **state)
+TEST(test_standbys_take_over_from_a_primary_whose_disk_has_failed)
 {
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 1)->pg.facts.disk_in_doubt = true;
     lab_node(lab, 2)->pg.stalled = lab_node(lab, 3)->pg.stalled = true;
@@ -1979,9 +1885,8 @@ static void test_standbys_take_over_from_a_primary_whose_disk_has_failed(void **
     lab_until(lab, lab_somebody_serves, 5 * TTL_MS);
 }
 
-static void test_a_candidate_that_does_not_take_its_rule_gives_way(void **state)
+TEST(test_a_candidate_that_does_not_take_its_rule_gives_way)
 {
-    (void)state;
     for (int is_disk_full = 0; is_disk_full <= 1; is_disk_full++) {
         struct lab_pg *pg;
 
@@ -1997,11 +1902,10 @@ static void test_a_candidate_that_does_not_take_its_rule_gives_way(void **state)
     }
 }
 
-static void test_people_read_why_a_standby_does_not_pledge(void **state)
+TEST(test_people_read_why_a_standby_does_not_pledge)
 {
     static struct ha_view view;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 2)->pg.fails_to_cut = true;
     lab_power_off(lab, 1);
@@ -2010,11 +1914,10 @@ static void test_people_read_why_a_standby_does_not_pledge(void **state)
     assert_string_equal(view.members[1].problem, "cannot determine where its WAL ends: it failed");
 }
 
-static void test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode(void **state)
+TEST(test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode)
 {
     static struct ha_view view;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     lab_node(lab, 1)->pg.facts.commits_alone = lab_node(lab, 1)->pg.facts.files_commit_alone = true;
     lab_run(lab, TTL_MS);
@@ -2037,9 +1940,8 @@ static void assert_primary_says(const char *words)
     assert_non_null(strstr(view.members[0].problem, words));
 }
 
-static void test_people_read_when_commits_are_less_safe_than_the_settings_say(void **state)
+TEST(test_people_read_when_commits_are_less_safe_than_the_settings_say)
 {
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     lab->dynamic.sync_only_in_file = true;
     configure();
@@ -2067,12 +1969,11 @@ static void test_people_read_when_commits_are_less_safe_than_the_settings_say(vo
 }
 
 /* Somebody has copied the settings file of the synchronous standby. */
-static void test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it(void **state)
+TEST(test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it)
 {
     static struct ha_view view;
     struct lab_node *copy;
 
-    (void)state;
     running(3, HA_SYNC_ON, false);
     copy = lab_node(lab, 3);
     lab_daemon_dies(lab, 3);
@@ -2090,12 +1991,11 @@ static void test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_
     assert_int_equal(lab_primary(lab), 1);
 }
 
-static void test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up(void **state)
+TEST(test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up)
 {
     static struct ha_view view;
     struct pg_facts *facts;
 
-    (void)state;
     running(3, HA_SYNC_QUORUM, false);
     facts = &lab_node(lab, 1)->pg.facts;
     lab_power_off(lab, 1);
@@ -2108,9 +2008,8 @@ static void test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up(vo
     assert_non_null(strstr(view.members[0].problem, "its guard is not responding"));
 }
 
-static void test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease(void **state)
+TEST(test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease)
 {
-    (void)state;
     lab = lab_new(3);
     for (uint64_t id = 2; id <= 3; id++) {
         lab_daemon_dies(lab, id);
@@ -2129,9 +2028,8 @@ static void test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease(vo
     assert_true(lab_cluster(lab)->last.fenced);
 }
 
-static void test_a_long_ttl_does_not_hide_a_lost_node_from_people(void **state)
+TEST(test_a_long_ttl_does_not_hide_a_lost_node_from_people)
 {
-    (void)state;
     lab = lab_new(3);
     lab->dynamic.ttl_ms = 30000;
     settle(HA_SYNC_ON, false);
@@ -2142,9 +2040,8 @@ static void test_a_long_ttl_does_not_hide_a_lost_node_from_people(void **state)
     assert_non_null(strstr(problem_of(2), "its daemon is not reachable"));
 }
 
-static void test_commits_wait_until_a_demotion_really_happens(void **state)
+TEST(test_commits_wait_until_a_demotion_really_happens)
 {
-    (void)state;
     running(3, HA_SYNC_ON, true);
     lab->outside.cut = lab->dynamic.standby_cluster = true;
     configure();
@@ -2154,7 +2051,7 @@ static void test_commits_wait_until_a_demotion_really_happens(void **state)
 }
 
 /* Somebody has tried a backup, and the copy has written its timeline 2 to our archive. */
-static void test_a_replica_with_a_timeline_from_outside_does_not_take_over(void **state)
+TEST(test_a_replica_with_a_timeline_from_outside_does_not_take_over)
 {
     static const struct {
         enum ha_sync_mode mode;
@@ -2166,7 +2063,6 @@ static void test_a_replica_with_a_timeline_from_outside_does_not_take_over(void 
         {HA_SYNC_OFF, LAB_CLUSTER    }, /* A copy of whole machines. */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct lab_pg *pg;
 
@@ -2204,24 +2100,21 @@ static void get_a_timeline_before_its_grant(bool has_archive, uint32_t named_by)
 }
 
 /* Seed 7335194. */
-static void test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork(void **state)
+TEST(test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork)
 {
-    (void)state;
     get_a_timeline_before_its_grant(false, 0);
 }
 
 /* To a daemon that hears old words of the leader, the grant seems to come after its timeline (seeds
  * 8257719, 8453950 and 8504049). */
-static void test_a_timeline_with_our_name_is_no_fork_if_its_grant_comes_late(void **state)
+TEST(test_a_timeline_with_our_name_is_no_fork_if_its_grant_comes_late)
 {
-    (void)state;
     get_a_timeline_before_its_grant(true, LAB_CLUSTER);
 }
 
 /* A hand-over needs no pledge, so restore_command works until the promotion. */
-static void test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice(void **state)
+TEST(test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice)
 {
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     lab_switchover(lab, 1, 1, 2, 7);
     lab_until(lab, second_epoch_is_granted, TTL_MS);
@@ -2239,11 +2132,10 @@ static void test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_ch
 }
 
 /* Seed 9549761: the grantee came back with a copy of the files of such a replica. */
-static void test_a_grantee_that_never_began_vouches_for_no_timeline(void **state)
+TEST(test_a_grantee_that_never_began_vouches_for_no_timeline)
 {
     struct ha *ha;
 
-    (void)state;
     running(3, HA_SYNC_OFF, false);
     ha = lab_node(lab, 3)->ha;
     ha->facts.position.timeline = 7;
@@ -2260,12 +2152,11 @@ static void test_a_grantee_that_never_began_vouches_for_no_timeline(void **state
 }
 
 /* The replica judges its own timeline only while it has applied all of its log. */
-static void test_the_leader_hands_over_to_no_replica_with_a_later_timeline(void **state)
+TEST(test_the_leader_hands_over_to_no_replica_with_a_later_timeline)
 {
     struct ha *ha;
     struct choose_input input;
 
-    (void)state;
     running(3, HA_SYNC_ON, false);
     ha = lab_node(lab, 1)->ha;
     for (uint32_t i = 0; i < ha->peer_count; i++) {
@@ -2286,9 +2177,8 @@ static void test_the_leader_hands_over_to_no_replica_with_a_later_timeline(void 
 }
 
 /* The other site has never answered, so it does not have these commits either. */
-static void test_a_demotion_that_has_not_begun_does_not_replace_the_proof(void **state)
+TEST(test_a_demotion_that_has_not_begun_does_not_replace_the_proof)
 {
-    (void)state;
     running(3, HA_SYNC_ON, true);
     lab->outside.cut = lab->dynamic.standby_cluster = true;
     configure();
@@ -2301,120 +2191,4 @@ static void test_a_demotion_that_has_not_begun_does_not_replace_the_proof(void *
     lab_power_on(lab, 1);
     lab_until(lab, second_epoch_is_granted, 10 * TTL_MS);
     assert_int_equal(lab_cluster(lab)->last.node, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_new_daemon_of_the_primary_waits_for_the_first_statuses),
-        TEST(test_a_new_daemon_of_a_standby_has_time_to_look_at_its_data),
-        TEST(test_the_mode_says_for_whom_commits_wait),
-        TEST(test_commits_wait_for_nobody_who_is_not_there),
-        TEST(test_a_learner_that_says_nothing_does_not_matter),
-        TEST(test_a_member_is_too_old_only_while_it_is_heard),
-        TEST(test_a_new_node_of_a_version_that_is_too_old_gets_no_vote),
-        TEST(test_commits_do_not_wait_for_a_standby_that_hangs),
-        TEST(test_a_small_limit_leaves_out_only_a_standby_that_lags),
-        TEST(test_a_small_limit_allows_for_the_age_of_a_position),
-        TEST(test_the_next_primary_does_not_wait_for_a_standby_that_hangs),
-        TEST(test_commits_wait_for_a_standby_that_replays),
-        TEST(test_a_new_primary_does_not_wait_for_a_standby_whose_replay_is_paused),
-        TEST(test_commits_do_not_wait_for_a_standby_that_has_a_twin),
-        TEST(test_a_new_name_counts_only_after_a_pause),
-        TEST(test_a_node_that_was_removed_confirms_nothing),
-        TEST(test_postgresql_is_told_that_commits_only_begin_to_wait),
-        TEST(test_commits_rather_wait_for_a_standby_whose_watchdog_works),
-        TEST(test_an_operator_is_told_which_node_has_the_commits),
-        TEST(test_a_standby_that_keeps_clients_out_takes_no_reads),
-        TEST(test_a_standby_that_is_cut_off_does_not_call_itself_synchronous),
-        TEST(test_a_node_that_is_tagged_nosync_is_not_waited_for),
-        TEST(test_commits_wait_for_the_standby_with_the_highest_priority),
-        TEST(test_the_old_rule_stays_until_the_new_standby_has_everything),
-        TEST(test_the_old_rule_stays_until_postgresql_follows_the_new_one),
-        TEST(test_without_a_standby_commits_go_on_or_wait),
-        TEST(test_strict_commits_on_a_nosync_replica_survive_two_failures),
-        TEST(test_a_standby_tells_the_epoch_that_its_record_does_not_name_yet),
-        TEST(test_a_promotion_first_records_the_epoch_that_it_continues),
-        TEST(test_commits_that_waited_for_nobody_survive_the_primary),
-        TEST(test_a_replica_is_not_rebuilt_while_commits_wait_for_it),
-        TEST(test_the_last_replica_can_be_rebuilt),
-        TEST(test_a_pledge_with_another_data_directory_does_not_count),
-        TEST(test_a_second_failure_before_anybody_follows_needs_no_operator),
-        TEST(test_a_grant_that_failed_does_not_undo_the_proof_of_one_that_served),
-        TEST(test_an_older_rule_is_not_proven_for_a_node_behind_the_last_grant),
-        TEST(test_a_failover_soon_after_a_rewind_needs_no_operator),
-        TEST(test_a_primary_that_was_followed_acknowledges_nothing),
-        TEST(test_it_acknowledges_nothing_without_synchronous_commits_either),
-        TEST(test_a_primary_follows_its_rule_while_its_daemon_reads_the_log_anew),
-        TEST(test_a_primary_that_crashed_is_read_when_a_standby_has_everything),
-        TEST(test_a_daemon_without_its_log_tells_a_server_that_is_promoted_nothing),
-        TEST(test_nobody_takes_over_who_may_lack_a_commit),
-        TEST(test_an_operator_may_name_one_that_may_lack_a_commit),
-        TEST(test_commits_from_before_the_synchronous_mode_have_no_proof),
-        TEST(test_the_last_primary_itself_proves_commits_from_before_the_mode),
-        TEST(test_who_may_lack_a_commit_waits_for_the_lease),
-        TEST(test_a_lag_does_not_matter_if_all_commits_were_synchronous),
-        TEST(test_after_a_failover_one_rule_is_left),
-        TEST(test_with_a_proof_a_lost_primary_is_replaced_before_its_lease_ends),
-        TEST(test_a_primary_that_is_cut_off_and_replaced_ends_with_its_lease),
-        TEST(test_without_a_proof_the_next_primary_waits_for_the_lease),
-        TEST(test_a_steady_primary_is_suspected_sooner_if_nothing_comes_from_it),
-        TEST(test_nobody_waits_for_the_pledge_of_a_lost_primary),
-        TEST(test_a_lost_primary_is_not_made_leader),
-        TEST(test_a_silent_primary_is_doubted_in_time),
-        TEST(test_a_switchover_need_not_wait_for_the_lease_before),
-        TEST(test_the_mode_is_switched_off_when_the_old_lease_is_over),
-        TEST(test_the_membership_changes_when_the_old_lease_is_over),
-        TEST(test_a_node_joins_when_the_old_lease_is_over),
-        cmocka_unit_test(test_a_primary_whose_files_were_rolled_back_proves_nothing),
-        cmocka_unit_test(test_standbys_prove_nothing_about_commits_that_did_not_wait),
-        cmocka_unit_test(test_commits_that_did_not_wait_count_after_a_grant_to_the_same_primary),
-        cmocka_unit_test(test_a_standby_that_has_lost_wal_proves_nothing),
-        cmocka_unit_test(test_other_files_do_not_go_on_in_the_place_of_the_primary),
-        cmocka_unit_test(test_a_backup_of_the_primary_makes_no_standby_complete),
-        cmocka_unit_test(test_a_primary_that_was_down_begins_a_timeline_if_a_node_is_missing),
-        cmocka_unit_test(test_old_wal_behind_a_promotion_is_not_of_its_epoch),
-        cmocka_unit_test(test_a_primary_that_has_lost_wal_does_not_go_on_by_itself),
-        cmocka_unit_test(test_a_grantee_that_has_lost_wal_does_not_start_again),
-        cmocka_unit_test(test_an_asynchronous_grantee_with_damaged_wal_does_not_start_again),
-        cmocka_unit_test(test_nobody_is_rebuilt_while_the_primary_of_a_paused_cluster_is_lost),
-        cmocka_unit_test(test_the_next_primary_does_not_wait_for_a_silent_node_if_there_is_another),
-        cmocka_unit_test(test_people_are_told_to_wait_for_a_last_primary_that_recovers),
-        cmocka_unit_test(test_a_new_daemon_keeps_a_grant_whose_promotion_has_dropped_half_a_record),
-        cmocka_unit_test(test_a_backup_in_the_place_of_the_grantee_is_not_promoted),
-        cmocka_unit_test(test_a_replica_takes_over_from_a_primary_whose_wal_was_reset),
-        cmocka_unit_test(test_a_node_whose_wal_was_reset_serves_only_if_it_is_named),
-        cmocka_unit_test(test_no_replica_follows_a_primary_whose_wal_was_reset),
-        cmocka_unit_test(test_a_grantee_whose_wal_was_reset_refuses),
-        cmocka_unit_test(test_a_primary_that_has_lost_wal_neither_follows_nor_is_rewound),
-        cmocka_unit_test(test_a_grantee_is_not_promoted_before_its_replay_has_reached_the_mark),
-        cmocka_unit_test(test_a_primary_whose_end_of_wal_is_not_known_does_not_start_in_place),
-        cmocka_unit_test(test_standbys_take_over_from_a_primary_whose_disk_has_failed),
-        cmocka_unit_test(test_a_candidate_that_does_not_take_its_rule_gives_way),
-        cmocka_unit_test(test_people_read_why_a_standby_does_not_pledge),
-        cmocka_unit_test(test_people_read_that_commits_wait_for_no_standby_in_spite_of_the_mode),
-        cmocka_unit_test(test_people_read_when_commits_are_less_safe_than_the_settings_say),
-        cmocka_unit_test(test_a_member_with_the_name_of_another_one_does_not_acknowledge_for_it),
-        cmocka_unit_test(test_nobody_waits_for_an_old_primary_whose_guard_does_not_come_up),
-        TEST(test_a_primary_that_comes_back_with_a_slow_log_waits_for_no_lease),
-        TEST(test_a_long_ttl_does_not_hide_a_lost_node_from_people),
-        TEST(test_commits_wait_until_a_demotion_really_happens),
-        TEST(test_a_replica_with_a_timeline_from_outside_does_not_take_over),
-        TEST(test_a_timeline_that_a_stream_brings_before_its_grant_is_no_fork),
-        TEST(test_a_timeline_with_our_name_is_no_fork_if_its_grant_comes_late),
-        TEST(test_a_grantee_refuses_if_a_timeline_from_outside_comes_after_the_choice),
-        TEST(test_a_grantee_that_never_began_vouches_for_no_timeline),
-        TEST(test_the_leader_hands_over_to_no_replica_with_a_later_timeline),
-        TEST(test_a_demotion_that_has_not_begun_does_not_replace_the_proof),
-        cmocka_unit_test(test_no_replica_follows_a_named_primary_that_had_lost_wal),
-        cmocka_unit_test(test_a_replica_that_has_streamed_from_torn_tables_is_no_candidate),
-        cmocka_unit_test(test_a_named_node_that_has_failed_gives_way_to_one_with_a_proof),
-        cmocka_unit_test(test_a_failover_from_a_healthy_primary_is_no_leave_to_lose_commits),
-        cmocka_unit_test(test_a_slow_standby_that_commits_wait_for_gives_way),
-        cmocka_unit_test(test_the_proof_names_an_older_rule_that_still_counts),
-        cmocka_unit_test(test_people_read_that_a_connected_standby_gets_nothing),
-        cmocka_unit_test(test_wal_that_is_on_its_way_is_no_lag),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -84,14 +84,13 @@ static bool candidate_serves(const struct lab *any)
     return lab_primary(any) == CANDIDATE && lab_cluster(any)->phase == CLUSTER_SERVING;
 }
 
-static void test_replicas_keep_the_wal_until_an_operator_names_one(void **state)
+TEST(test_replicas_keep_the_wal_until_an_operator_names_one)
 {
     static const struct command failover = {
         .kind = COMMAND_REQUEST_SET,
         .request = {.kind = CLUSTER_REQUEST_FAILOVER, .id = 7, .to = CANDIDATE}
     };
 
-    (void)state;
     for (int way = 0; way < 4; way++) {
         lose_wal(way % 2 == 0);
         set_pause(way >= 2);
@@ -112,9 +111,8 @@ static void test_replicas_keep_the_wal_until_an_operator_names_one(void **state)
     }
 }
 
-static void test_reinit_chooses_the_data_of_the_primary(void **state)
+TEST(test_reinit_chooses_the_data_of_the_primary)
 {
-    (void)state;
     lose_wal(true);
     set_pause(false);
     lab_local(lab, CANDIDATE, HA_LOCAL_REINIT, 8);
@@ -130,9 +128,8 @@ static void test_reinit_chooses_the_data_of_the_primary(void **state)
 }
 
 /* It seems to have the most WAL, and lacks all that was written since. */
-static void test_no_held_replica_takes_over_automatically(void **state)
+TEST(test_no_held_replica_takes_over_automatically)
 {
-    (void)state;
     lose_wal(false);
     set_pause(false);
     lab_postgres_dies(lab, PRIMARY);
@@ -145,9 +142,8 @@ static void test_no_held_replica_takes_over_automatically(void **state)
 }
 
 /* As after a return to a snapshot. */
-static void test_a_new_daemon_learns_from_the_replicas_what_it_had(void **state)
+TEST(test_a_new_daemon_learns_from_the_replicas_what_it_had)
 {
-    (void)state;
     stop_in_a_pause(3);
     lab_daemon_dies(lab, PRIMARY);
     lab_daemon_starts(lab, PRIMARY);
@@ -157,11 +153,10 @@ static void test_a_new_daemon_learns_from_the_replicas_what_it_had(void **state)
 }
 
 /* The server has run all the time, and the new daemon finds it late. */
-static void test_wal_that_the_replicas_got_after_the_start_is_no_loss(void **state)
+TEST(test_wal_that_the_replicas_got_after_the_start_is_no_loss)
 {
     struct lab_pg *pg;
 
-    (void)state;
     stop_in_a_pause(3);
     pg = postgres(PRIMARY);
     lab_daemon_dies(lab, PRIMARY);
@@ -175,9 +170,8 @@ static void test_wal_that_the_replicas_got_after_the_start_is_no_loss(void **sta
     assert_int_equal(postgres(CANDIDATE)->upstream, PRIMARY);
 }
 
-static void test_a_replica_that_was_off_is_held_when_it_returns(void **state)
+TEST(test_a_replica_that_was_off_is_held_when_it_returns)
 {
-    (void)state;
     stop_in_a_pause(3);
     lab_power_off(lab, OTHER);
     start_at(postgres(PRIMARY)->lsn + SEGMENT_BYTES, true);
@@ -189,9 +183,8 @@ static void test_a_replica_that_was_off_is_held_when_it_returns(void **state)
 }
 
 /* Its newest checkpoint is the last record, which the replicas have replayed. */
-static void test_replicas_follow_again_after_a_start_without_a_loss(void **state)
+TEST(test_replicas_follow_again_after_a_start_without_a_loss)
 {
-    (void)state;
     stop_in_a_pause(3);
     assert_int_equal(postgres(CANDIDATE)->upstream, 0);
     start_at(postgres(PRIMARY)->lsn, false);
@@ -202,9 +195,8 @@ static void test_replicas_follow_again_after_a_start_without_a_loss(void **state
     assert_int_equal(postgres(CANDIDATE)->upstream, PRIMARY);
 }
 
-static void test_replicas_do_not_wait_for_a_check_that_cannot_come(void **state)
+TEST(test_replicas_do_not_wait_for_a_check_that_cannot_come)
 {
-    (void)state;
     stop_in_a_pause(3);
     lab_daemon_dies(lab, PRIMARY);
     lab_run(lab, LONG_MS);
@@ -219,9 +211,8 @@ static void test_replicas_do_not_wait_for_a_check_that_cannot_come(void **state)
 }
 
 /* initdb, pg_upgrade, or the owner of an adopted server has made that segment. */
-static void test_a_reset_from_before_the_epoch_is_no_loss(void **state)
+TEST(test_a_reset_from_before_the_epoch_is_no_loss)
 {
-    (void)state;
     stop_in_a_pause(3);
     start_at(postgres(PRIMARY)->lsn, false);
     postgres(PRIMARY)->facts.wal_start.reset_lsn = lab_cluster(lab)->served.served_at.lsn - 1;
@@ -231,30 +222,11 @@ static void test_a_reset_from_before_the_epoch_is_no_loss(void **state)
     assert_int_equal(postgres(PRIMARY)->facts.record.wal_loss.wall_ms, 0);
 }
 
-static void test_a_single_node_serves_after_a_reset(void **state)
+TEST(test_a_single_node_serves_after_a_reset)
 {
-    (void)state;
     stop_in_a_pause(1);
     start_at(postgres(PRIMARY)->lsn + SEGMENT_BYTES, true);
     set_pause(false);
     assert_true(lab_somebody_serves(lab));
     assert_int_equal(wal_loss_find_keeper(lab_node(lab, PRIMARY)->ha), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_replicas_keep_the_wal_until_an_operator_names_one),
-        cmocka_unit_test(test_reinit_chooses_the_data_of_the_primary),
-        cmocka_unit_test(test_no_held_replica_takes_over_automatically),
-        cmocka_unit_test(test_a_new_daemon_learns_from_the_replicas_what_it_had),
-        cmocka_unit_test(test_wal_that_the_replicas_got_after_the_start_is_no_loss),
-        cmocka_unit_test(test_a_replica_that_was_off_is_held_when_it_returns),
-        cmocka_unit_test(test_replicas_follow_again_after_a_start_without_a_loss),
-        cmocka_unit_test(test_replicas_do_not_wait_for_a_check_that_cannot_come),
-        cmocka_unit_test(test_a_reset_from_before_the_epoch_is_no_loss),
-        cmocka_unit_test(test_a_single_node_serves_after_a_reset),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

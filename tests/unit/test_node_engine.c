@@ -254,40 +254,37 @@ static const struct ha *ha(void)
     return engine_ha(lab.engine);
 }
 
-static int set_up(void **state)
+static void set_up(void)
 {
-    (void)state;
     memset(&lab, 0, sizeof lab);
     lab.memory = malloc(engine_size());
     assert_non_null(lab.memory);
     lab.store.ops = &store_ops;
     lab.now_ms = 1000;
     disk_init(&lab.disk, 7);
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     disk_deinit(&lab.disk);
     free(lab.memory);
-    return 0;
 }
 
 /* Leads its cluster, which has its first configuration and knows its name. */
-static int set_up_leader(void **state)
+static void set_up_leader(void)
 {
-    (void)set_up(state);
+    set_up();
     start_engine();
     run(8000);
     assert_true(ha()->raft.leader);
     assert_int_equal(ha_cluster(ha())->config_version, 1);
     assert_non_null(cluster_find(ha_cluster(ha()), raft_id(SELF)));
-    return 0;
 }
 
+AROUND_EACH_TEST(set_up_leader, tear_down);
+
 /* A store whose membership is self and MEMBER, neither of which leads yet. */
-static int set_up_follower(void **state)
+static void set_up_follower(void)
 {
     struct raft_config config = {
         .term = 1,
@@ -301,7 +298,7 @@ static int set_up_follower(void **state)
     };
     uint8_t *bytes = malloc(RAFT_CONFIG_BYTES_MAX);
 
-    (void)set_up(state);
+    set_up();
     assert_non_null(bytes);
     lab.disk.hard = (struct raft_hard){.term = 1, .cluster_id = 1, .incarnation = 7};
     lab.disk.entry_count = 1;
@@ -313,7 +310,6 @@ static int set_up_follower(void **state)
         .data = bytes,
     };
     start_engine();
-    return 0;
 }
 
 static void receive_raft(uint64_t from, const struct raft_message *message)
@@ -369,17 +365,15 @@ static void ask_for_config(uint64_t id, const char *text, size_t size)
 
 /* --- Tests --- */
 
-static void test_a_new_configuration_is_read_once_and_told_to_ha(void **state)
+TEST(test_a_new_configuration_is_read_once_and_told_to_ha)
 {
-    (void)state;
     assert_int_equal(lab.configured, 1);
     assert_int_equal(ha()->dynamic.ttl_ms, TTL_MS);
     assert_int_equal(ha_cluster(ha())->ttl_ms, TTL_MS);
 }
 
-static void test_a_configuration_that_cannot_be_read_changes_nothing(void **state)
+TEST(test_a_configuration_that_cannot_be_read_changes_nothing)
 {
-    (void)state;
     ask_for_config(1, "damaged", strlen("damaged"));
     run(100);
     assert_int_equal(ha_cluster(ha())->config_version, 2);
@@ -388,22 +382,20 @@ static void test_a_configuration_that_cannot_be_read_changes_nothing(void **stat
 }
 
 /* The same text may have another effect with new settings of the node. */
-static void test_another_effect_of_the_configuration_is_told_to_ha(void **state)
+TEST(test_another_effect_of_the_configuration_is_told_to_ha)
 {
     const struct ha_dynamic dynamic = {.ttl_ms = TTL_MS, .use_pg_rewind = true};
 
-    (void)state;
     assert_false(ha()->dynamic.use_pg_rewind);
     engine_feed(
         lab.engine, now(), (struct ha_event){.kind = HA_EVENT_DYNAMIC, .dynamic = &dynamic});
     assert_true(ha()->dynamic.use_pg_rewind);
 }
 
-static void test_ha_looks_again_when_its_own_proposal_has_moved_the_log(void **state)
+TEST(test_ha_looks_again_when_its_own_proposal_has_moved_the_log)
 {
     uint32_t steps = lab.steps;
 
-    (void)state;
     engine_feed(lab.engine, now(), (struct ha_event){.kind = HA_EVENT_TICK});
     assert_int_equal(lab.steps, steps + 1);
     steps = lab.steps;
@@ -427,12 +419,11 @@ static void stop_disk_and_fill_log(void)
     assert_true(ha()->raft.leader);
 }
 
-static void test_a_proposal_that_raft_refuses_is_made_again_soon(void **state)
+TEST(test_a_proposal_that_raft_refuses_is_made_again_soon)
 {
     struct ha_settings settings = ha()->settings;
     uint32_t proposed;
 
-    (void)state;
     stop_disk_and_fill_log();
     memset(settings.member.pg_host, 'a', sizeof settings.member.pg_host - 1);
     engine_feed(
@@ -442,12 +433,11 @@ static void test_a_proposal_that_raft_refuses_is_made_again_soon(void **state)
     assert_true(lab.proposed[COMMAND_MEMBER_SET] >= proposed + 2);
 }
 
-static void test_messages_of_ha_go_to_members_only(void **state)
+TEST_WITH(test_messages_of_ha_go_to_members_only, set_up_follower, tear_down)
 {
     const struct command command = {.kind = COMMAND_REQUEST_CLEAR, .id = 1};
     struct raft_message message = heartbeat(ANOTHER);
 
-    (void)state;
     receive_raft(raft_id(ANOTHER), &message);
     run(10);
     assert_int_equal(raft_leader(engine_raft(lab.engine)), raft_id(ANOTHER));
@@ -463,20 +453,18 @@ static void test_messages_of_ha_go_to_members_only(void **state)
     assert_int_equal(lab.sent_to, raft_id(MEMBER));
 }
 
-static void test_messages_for_ha_are_taken_from_members_only(void **state)
+TEST_WITH(test_messages_for_ha_are_taken_from_members_only, set_up_follower, tear_down)
 {
-    (void)state;
     receive_status(ANOTHER);
     assert_int_equal(lab.received, 0);
     receive_status(MEMBER);
     assert_int_equal(lab.received, 1);
 }
 
-static void test_a_node_without_a_cluster_is_told_why_none_takes_it_in(void **state)
+TEST_WITH(test_a_node_without_a_cluster_is_told_why_none_takes_it_in, set_up, tear_down)
 {
     struct ha_message message = {.kind = HA_MESSAGE_REFUSED, .refusal = {.code = 409}};
 
-    (void)state;
     lab.waits_to_form = 1;
     start_engine();
     receive_ha(ANOTHER, &message);
@@ -486,22 +474,20 @@ static void test_a_node_without_a_cluster_is_told_why_none_takes_it_in(void **st
     assert_int_equal(lab.received, 1);
 }
 
-static void test_a_message_in_the_name_of_another_node_is_dropped(void **state)
+TEST_WITH(test_a_message_in_the_name_of_another_node_is_dropped, set_up_follower, tear_down)
 {
     const struct raft_message message = heartbeat(MEMBER);
 
-    (void)state;
     receive_raft(raft_id(ANOTHER), &message);
     assert_int_equal(raft_leader(engine_raft(lab.engine)), 0);
     receive_raft(raft_id(MEMBER), &message);
     assert_int_equal(raft_leader(engine_raft(lab.engine)), raft_id(MEMBER));
 }
 
-static void test_a_message_that_is_not_understood_is_dropped(void **state)
+TEST_WITH(test_a_message_that_is_not_understood_is_dropped, set_up_follower, tear_down)
 {
     const uint8_t bytes[] = {0xc1};
 
-    (void)state;
     engine_received(lab.engine, now(), raft_id(MEMBER), FRAME_CHANNEL_RAFT, bytes, sizeof bytes);
     engine_received(lab.engine, now(), raft_id(MEMBER), FRAME_CHANNEL_HA, bytes, sizeof bytes);
     assert_int_equal(lab.notes[ENGINE_NOTE_MESSAGE_UNREADABLE], 2);
@@ -522,11 +508,10 @@ static void fill_log(void)
     run(10);
 }
 
-static void test_a_snapshot_and_what_follows_it_are_the_whole_state(void **state)
+TEST(test_a_snapshot_and_what_follows_it_are_the_whole_state)
 {
     struct cluster *before = malloc(sizeof *before);
 
-    (void)state;
     assert_non_null(before);
     fill_log();
     assert_int_not_equal(lab.disk.snapshot.index, 0);
@@ -552,9 +537,8 @@ static void damage(const uint8_t *data)
     pointer.owned[0] = 0xc1; /* Never used by msgpack. */
 }
 
-static void test_a_snapshot_that_is_not_understood_ends_the_engine(void **state)
+TEST(test_a_snapshot_that_is_not_understood_ends_the_engine)
 {
-    (void)state;
     fill_log();
     damage(lab.disk.snapshot.data);
     start_engine();
@@ -564,11 +548,10 @@ static void test_a_snapshot_that_is_not_understood_ends_the_engine(void **state)
     assert_int_equal(lab.end, ENGINE_GAVE_UP);
 }
 
-static void test_an_entry_that_is_not_understood_is_skipped(void **state)
+TEST(test_an_entry_that_is_not_understood_is_skipped)
 {
     uint32_t damaged = 0;
 
-    (void)state;
     for (uint32_t i = 0; i < lab.disk.entry_count; i++) {
         if (lab.disk.entries[i].kind == RAFT_ENTRY_DATA && damaged++ == 0) {
             damage(lab.disk.entries[i].data);
@@ -582,11 +565,10 @@ static void test_an_entry_that_is_not_understood_is_skipped(void **state)
     assert_true(ha()->raft.leader);
 }
 
-static void test_nothing_comes_of_an_event_after_the_end(void **state)
+TEST(test_nothing_comes_of_an_event_after_the_end)
 {
     uint32_t steps;
 
-    (void)state;
     lab.disk.mark.term = lab.disk.hard.term + 1; /* More than the store shows. */
     start_engine();
     assert_int_equal(lab.ended_count, 1);
@@ -603,12 +585,11 @@ static void test_nothing_comes_of_an_event_after_the_end(void **state)
     assert_int_equal(lab.ended_count, 1);
 }
 
-static void test_the_largest_configuration_can_be_changed_again_and_again(void **state)
+TEST(test_the_largest_configuration_can_be_changed_again_and_again)
 {
     static char text[CLUSTER_CONFIG_SIZE];
     const uint64_t version = ha_cluster(ha())->config_version;
 
-    (void)state;
     memset(text, ' ', sizeof text - 1);
     for (uint64_t i = 1; i <= 30; i++) {
         ask_for_config(i, text, sizeof text - 1);
@@ -619,43 +600,4 @@ static void test_the_largest_configuration_can_be_changed_again_and_again(void *
     run(8000);
     assert_int_equal(ha_cluster(ha())->config_version, version + 30);
     assert_string_equal(ha_cluster(ha())->config, text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            test_a_new_configuration_is_read_once_and_told_to_ha, set_up_leader, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_configuration_that_cannot_be_read_changes_nothing, set_up_leader, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_another_effect_of_the_configuration_is_told_to_ha, set_up_leader, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_ha_looks_again_when_its_own_proposal_has_moved_the_log, set_up_leader, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_proposal_that_raft_refuses_is_made_again_soon, set_up_leader, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_messages_of_ha_go_to_members_only, set_up_follower, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_messages_for_ha_are_taken_from_members_only, set_up_follower, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_node_without_a_cluster_is_told_why_none_takes_it_in, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_message_in_the_name_of_another_node_is_dropped, set_up_follower, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_message_that_is_not_understood_is_dropped, set_up_follower, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_snapshot_and_what_follows_it_are_the_whole_state, set_up_leader, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_snapshot_that_is_not_understood_ends_the_engine, set_up_leader, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_an_entry_that_is_not_understood_is_skipped, set_up_leader, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_nothing_comes_of_an_event_after_the_end, set_up_leader, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_the_largest_configuration_can_be_changed_again_and_again, set_up_leader,
-            tear_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,9 +32,8 @@ static bool may_get_vote(uint32_t voters)
     return view.members[voters].caught_up;
 }
 
-static void test_no_node_is_proposed_for_a_vote_too_many(void **state)
+TEST(test_no_node_is_proposed_for_a_vote_too_many)
 {
-    (void)state;
     assert_true(may_get_vote(RAFT_VOTERS_MAX - 1));
     assert_false(may_get_vote(RAFT_VOTERS_MAX));
 }
@@ -55,19 +54,8 @@ static uint32_t count_strangers(uint32_t members)
     return view.stranger_count;
 }
 
-static void test_a_full_cluster_sees_the_node_that_it_has_to_refuse(void **state)
+TEST(test_a_full_cluster_sees_the_node_that_it_has_to_refuse)
 {
-    (void)state;
     assert_int_equal(count_strangers(RAFT_MEMBERS_MAX - 1), 1);
     assert_int_equal(count_strangers(RAFT_MEMBERS_MAX), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_no_node_is_proposed_for_a_vote_too_many),
-        cmocka_unit_test(test_a_full_cluster_sees_the_node_that_it_has_to_refuse),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -25,11 +25,10 @@ static size_t make_frame(uint8_t *bytes, uint8_t *payload, uint32_t size, struct
     return FRAME_HEADER_BYTES + (size_t)size;
 }
 
-static void test_a_frame_comes_out_as_it_went_in(void **state)
+TEST(test_a_frame_comes_out_as_it_went_in)
 {
     static const uint32_t sizes[] = {0, 1, 39, PAYLOAD_BYTES};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
         uint8_t bytes[FRAME_HEADER_BYTES + PAYLOAD_BYTES];
         uint8_t payload[PAYLOAD_BYTES];
@@ -48,28 +47,26 @@ static void test_a_frame_comes_out_as_it_went_in(void **state)
     }
 }
 
-static void test_every_beginning_of_a_frame_asks_for_more(void **state)
+TEST(test_every_beginning_of_a_frame_asks_for_more)
 {
     uint8_t bytes[FRAME_HEADER_BYTES + PAYLOAD_BYTES];
     uint8_t payload[PAYLOAD_BYTES];
     struct frame frame;
     const size_t size = make_frame(bytes, payload, PAYLOAD_BYTES, &frame);
 
-    (void)state;
     for (size_t cut = 0; cut < size; cut++) {
         assert_int_equal(frame_parse(bytes, cut, &frame), FRAME_MORE);
     }
 }
 
 /* The reserved bytes are under the checksum, too. */
-static void test_every_flipped_bit_is_noticed(void **state)
+TEST(test_every_flipped_bit_is_noticed)
 {
     uint8_t bytes[FRAME_HEADER_BYTES + 20];
     uint8_t payload[20];
     struct frame frame;
     const size_t size = make_frame(bytes, payload, sizeof payload, &frame);
 
-    (void)state;
     for (size_t bit = 0; bit < size * 8; bit++) {
         bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
         assert_int_not_equal(frame_parse(bytes, size, &frame), FRAME_READY);
@@ -78,7 +75,7 @@ static void test_every_flipped_bit_is_noticed(void **state)
     assert_int_equal(frame_parse(bytes, size, &frame), FRAME_READY);
 }
 
-static void test_what_is_not_ours_is_refused_as_early_as_can_be(void **state)
+TEST(test_what_is_not_ours_is_refused_as_early_as_can_be)
 {
     static const struct {
         const char *bytes;
@@ -100,7 +97,6 @@ static void test_what_is_not_ours_is_refused_as_early_as_can_be(void **state)
     };
     struct frame frame;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(
             frame_parse((const uint8_t *)cases[i].bytes, cases[i].size, &frame), cases[i].want);
@@ -111,12 +107,11 @@ static void test_what_is_not_ours_is_refused_as_early_as_can_be(void **state)
     }
 }
 
-static void test_random_bytes_are_never_a_frame(void **state)
+TEST(test_random_bytes_are_never_a_frame)
 {
     struct prng prng;
     struct frame frame;
 
-    (void)state;
     prng_init(&prng, 1);
     for (int round = 0; round < 20000; round++) {
         uint8_t bytes[64] = {0xb7, 'R', 'M', 1};
@@ -129,24 +124,9 @@ static void test_random_bytes_are_never_a_frame(void **state)
     }
 }
 
-static void test_every_result_has_words(void **state)
+TEST(test_every_result_has_words)
 {
-    (void)state;
     for (int result = 0; result < FRAME_RESULTS; result++) {
         assert_true(strlen(frame_result_text((enum frame_result)result)) > 0);
     }
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_frame_comes_out_as_it_went_in),
-        cmocka_unit_test(test_every_beginning_of_a_frame_asks_for_more),
-        cmocka_unit_test(test_every_flipped_bit_is_noticed),
-        cmocka_unit_test(test_what_is_not_ours_is_refused_as_early_as_can_be),
-        cmocka_unit_test(test_random_bytes_are_never_a_frame),
-        cmocka_unit_test(test_every_result_has_words),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

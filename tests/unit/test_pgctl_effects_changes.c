@@ -28,22 +28,20 @@ static const char *said(const struct changes *changes, uint64_t time_ms)
     return words;
 }
 
-static void test_the_first_look_and_one_without_files_find_no_change(void **state)
+TEST(test_the_first_look_and_one_without_files_find_no_change)
 {
     static struct changes changes;
 
-    (void)state;
     TAKE(&changes, true, MINUTE, role, access, work_mem);
     TAKE(&changes, false, 2 * MINUTE, role);
     TAKE(&changes, true, 3 * MINUTE, role, access, work_mem);
     assert_string_equal(said(&changes, 4 * MINUTE), "");
 }
 
-static void test_the_last_change_before_the_trouble_is_named_and_not_the_repairs(void **state)
+TEST(test_the_last_change_before_the_trouble_is_named_and_not_the_repairs)
 {
     static struct changes changes;
 
-    (void)state;
     TAKE(&changes, true, MINUTE, role, access, work_mem);
     TAKE(&changes, false, 2 * MINUTE, {CHANGE_ROLE, 2, "app"});
     TAKE(&changes, true, 4 * MINUTE, {CHANGE_ROLE, 2, "app"}, access);
@@ -53,14 +51,4 @@ static void test_the_last_change_before_the_trouble_is_named_and_not_the_repairs
     assert_string_equal(said(&changes, 5 * MINUTE), "the parameter work_mem was changed");
     assert_string_equal(said(&changes, 6 * MINUTE - 5000), "pg_hba.conf was changed");
     assert_string_equal(said(&changes, 70 * MINUTE), "");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_first_look_and_one_without_files_find_no_change),
-        cmocka_unit_test(test_the_last_change_before_the_trouble_is_named_and_not_the_repairs),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -240,150 +240,131 @@ static void expect_at_most(int line, enum effect_kind kind, const struct phase *
 
 /* --- Outages. --- */
 
-static void test_sessions_fail_and_writes_collapse(void **state)
+TEST(test_sessions_fail_and_writes_collapse)
 {
     const struct effect effect = ENDS(CLIENTS_FAIL, {SHOP(60)}, {FAILING(44, "XX001")});
 
-    (void)state;
     assert_string_equal(effect.database, "shop");
     assert_string_equal(effect.sqlstate, "XX001");
     assert_int_equal(effect.sessions, 8);
     assert_in_range(effect.errors, 450, 750);
 }
 
-static void test_pings_and_rows_that_are_rolled_back_hide_nothing(void **state)
+TEST(test_pings_and_rows_that_are_rolled_back_hide_nothing)
 {
-    (void)state;
     ENDS(CLIENTS_FAIL, {SHOP(60)}, {FAILING(44, "XX001"), .reads = 200, .fails_late = true});
     ENDS(CLIENTS_FAIL, {SHOP(60)}, {FAILING(44, "XX001"), .reads = 20, .neighbours = 40, .fails_late = true});
 }
 
-static void test_an_outage_never_becomes_usual(void **state)
+TEST(test_an_outage_never_becomes_usual)
 {
-    (void)state;
     ENDS(CLIENTS_FAIL, {SHOP(60)}, {FAILING(7200, "53100")});
     ENDS(CLIENTS_REFUSED, {SHOP(60)}, {7200, .refusals = 5});
 }
 
-static void test_it_ends_soon_after_the_repair_and_can_come_back(void **state)
+TEST(test_it_ends_soon_after_the_repair_and_can_come_back)
 {
-    (void)state;
     ENDS(NONE, {SHOP(60)}, {FAILING(300, "53100")}, {SHOP(16)});
     ENDS(NONE, {SHOP(60)}, {300, .refusals = 5}, {SHOP(16), .fresh = 1});
     ENDS(CLIENTS_FAIL, {SHOP(60)}, {FAILING(60, "53100")}, {SHOP(60)}, {FAILING(44, "53100")});
 }
 
-static void test_a_lock_is_named_with_its_holder_and_not_by_its_timeouts(void **state)
+TEST(test_a_lock_is_named_with_its_holder_and_not_by_its_timeouts)
 {
     const struct effect effect = ENDS(CLIENTS_BLOCKED, {SHOP(60)},
         {44, .errors = 1.6, .sqlstate = "57014", .sessions = 8, .blocked = 8});
 
-    (void)state;
     assert_int_equal(effect.blocker.pid, 4711);
     assert_int_equal(effect.sessions, 8);
 }
 
-static void test_statements_that_have_become_slow(void **state)
+TEST(test_statements_that_have_become_slow)
 {
-    (void)state;
     assert_true(ENDS(CLIENTS_SLOW, {SHOP(60)}, {44, .writes = 1, .sessions = 8, .slow = 7}).read_factor > 100);
     ENDS(CLIENTS_SLOW, {SHOP(60)}, {44, .sessions = 8, .lengthy = 8});
 }
 
-static void test_a_role_is_refused_and_its_sessions_dwindle(void **state)
+TEST(test_a_role_is_refused_and_its_sessions_dwindle)
 {
-    (void)state;
     assert_string_equal(ENDS(CLIENTS_REFUSED, {SHOP(60)}, {44, .refusals = 5}).role, "app");
     ENDS(LOGINS_REFUSED, {SHOP(60)}, {44, .writes = 20, .reads = 20, .sessions = 5, .working = 5, .refusals = 2});
 }
 
-static void test_a_pool_that_dwindles_for_minutes(void **state)
+TEST(test_a_pool_that_dwindles_for_minutes)
 {
     static struct world world;
 
-    (void)state;
     play(&world, STORY({SHOP(60)}, {300, .writes = 20, .sessions = 7, .working = 7, .refusals = 1},
                        {10, .writes = 20, .sessions = 6, .working = 6, .refusals = 1}), 0);
     assert_int_equal(world.last.kind, EFFECT_LOGINS_REFUSED);
 }
 
-static void test_a_guesser_does_not_hide_a_changed_password(void **state)
+TEST(test_a_guesser_does_not_hide_a_changed_password)
 {
-    (void)state;
     ENDS(CLIENTS_REFUSED, {SHOP(300), .refusals = 0.3}, {44, .refusals = 30});
 }
 
-static void test_an_application_that_comes_from_new_addresses(void **state)
+TEST(test_an_application_that_comes_from_new_addresses)
 {
-    (void)state;
     ENDS(CLIENTS_REFUSED, {SHOP(60)}, {44, .refusals = 5, .refused_address = "10.0.0.10"});
 }
 
-static void test_sessions_that_are_too_short_to_be_seen_have_no_name(void **state)
+TEST(test_sessions_that_are_too_short_to_be_seen_have_no_name)
 {
-    (void)state;
     assert_string_equal(ENDS(CLIENTS_REFUSED, {60, .writes = 3}, {44, .refusals = 3}).role, "");
 }
 
-static void test_one_new_error_ends_most_transactions(void **state)
+TEST(test_one_new_error_ends_most_transactions)
 {
-    (void)state;
     ENDS(TRANSACTIONS_FAIL, {SHOP(60)}, {SHOP(44), .errors = 100, .sqlstate = "42703"});
     ENDS(TRANSACTIONS_FAIL, {SHOP(60)}, {SHOP(44), .errors = 5000, .sqlstate = "XX002", .is_cut = true});
 }
 
-static void test_a_habit_that_grows_until_nothing_is_written(void **state)
+TEST(test_a_habit_that_grows_until_nothing_is_written)
 {
-    (void)state;
     ENDS(CLIENTS_FAIL, {SHOP(300), .errors = 2, .sqlstate = "23514"}, {FAILING(44, "23514")});
     ENDS(TRANSACTIONS_FAIL, {SHOP(300), .errors = 2, .sqlstate = "23505"}, {FAILING(44, "23505")});
     ENDS(TRANSACTIONS_FAIL, {SHOP(300)}, {FAILING(44, "55P03")});
 }
 
-static void test_an_application_that_mostly_reads(void **state)
+TEST(test_an_application_that_mostly_reads)
 {
-    (void)state;
     ENDS(CLIENTS_FAIL, {60, .writes = 2, .reads = 500, .sessions = 8, .working = 8},
          {44, .reads = 500, .errors = 2, .sqlstate = "53100", .sessions = 8, .working = 8});
     ENDS(CLIENTS_FAIL, {60, .reads = 50, .sessions = 8, .working = 8}, {FAILING(44, "XX001")});
     ENDS(CLIENTS_BLOCKED, {60, .reads = 50, .sessions = 8, .working = 8}, {44, .sessions = 8, .blocked = 8});
 }
 
-static void test_an_application_with_one_session(void **state)
+TEST(test_an_application_with_one_session)
 {
-    (void)state;
     ENDS(TRANSACTIONS_FAIL, {60, .writes = 2, .sessions = 1, .working = 1},
          {44, .errors = 2, .sqlstate = "53100", .one_session_fails = true, .sessions = 1, .working = 1});
     ENDS(CLIENTS_REFUSED, {60, .writes = 2, .sessions = 1, .working = 1}, {44, .refusals = 2});
     ENDS(LOCK_WAIT, {60, .writes = 2, .sessions = 1, .working = 1}, {12, .sessions = 1, .blocked = 1});
 }
 
-static void test_an_order_every_few_seconds(void **state)
+TEST(test_an_order_every_few_seconds)
 {
-    (void)state;
     ENDS(CLIENTS_FAIL, {600, .writes = 0.2, .reads = 1, .sessions = 2, .working = 1},
          {140, .reads = 1, .errors = 0.2, .sqlstate = "53100", .sessions = 2, .working = 1});
 }
 
-static void test_a_daemon_that_starts_in_the_outage(void **state)
+TEST(test_a_daemon_that_starts_in_the_outage)
 {
-    (void)state;
     ENDS(CLIENTS_FAIL, {FAILING(600, "XX001")});
     ENDS(TRANSACTIONS_FAIL, {FAILING(600, "53100"), .reads = 500});
     ENDS(CLIENTS_BLOCKED, {600, .sessions = 8, .blocked = 8});
 }
 
-static void test_a_new_primary_that_keeps_the_clients_out(void **state)
+TEST(test_a_new_primary_that_keeps_the_clients_out)
 {
-    (void)state;
     ENDS(CLIENTS_REFUSED, {60, .writes = 20, .is_replica = true}, {600, .refusals = 5});
     QUIET({60, .is_replica = true}, {600, .refusals = 5});
     QUIET({60, .writes = 20, .is_replica = true}, {SHOP(600), .refusals = 5, .refused_role = "admin"});
 }
 
-static void test_without_a_log_rollbacks_and_waits_still_count(void **state)
+TEST(test_without_a_log_rollbacks_and_waits_still_count)
 {
-    (void)state;
     assert_string_equal(ENDS(TRANSACTIONS_FAIL, {SHOP(60), .has_no_log = true},
                              {FAILING(44, "XX001"), .has_no_log = true}).sqlstate, "");
     ENDS(CLIENTS_BLOCKED, {SHOP(60), .has_no_log = true}, {44, .sessions = 8, .blocked = 8, .has_no_log = true});
@@ -392,18 +373,16 @@ static void test_without_a_log_rollbacks_and_waits_still_count(void **state)
 
 /* --- Health. --- */
 
-static void test_transactions_that_have_always_failed_in_part(void **state)
+TEST(test_transactions_that_have_always_failed_in_part)
 {
-    (void)state;
     QUIET({SHOP(900), .errors = 200, .sqlstate = "23505"});
     QUIET({400, .sessions = 8}, {SHOP(900), .errors = 200, .sqlstate = "40001"});
     QUIET({SHOP(300), .errors = 30, .sqlstate = "23505"},
           {60, .writes = 400, .errors = 600, .sqlstate = "23505", .sessions = 8, .working = 8});
 }
 
-static void test_a_batch_that_ends(void **state)
+TEST(test_a_batch_that_ends)
 {
-    (void)state;
     QUIET({300, .writes = 2000, .sessions = 4, .working = 4}, {600, .sessions = 0});
     QUIET({600, .writes = 2000, .sessions = 8, .working = 8}, {SHOP(60)},
           {SHOP(600), .errors = 2, .sqlstate = "23505"});
@@ -413,9 +392,8 @@ static void test_a_batch_that_ends(void **state)
     }
 }
 
-static void test_reports_after_a_batch(void **state)
+TEST(test_reports_after_a_batch)
 {
-    (void)state;
     QUIET({SHOP(300)}, {24, .sessions = 8, .slow = 6, .slow_role = "analyst"},
           {600, .sessions = 8, .lengthy = 6, .slow_role = "analyst"});
     QUIET({300, .writes = 20, .sessions = 3, .working = 3}, {24, .sessions = 3, .slow = 3},
@@ -423,9 +401,8 @@ static void test_reports_after_a_batch(void **state)
     QUIET({SHOP(300)}, {60, .sessions = 8}, {120, .sessions = 8, .slow = 6});
 }
 
-static void test_a_stranger_who_guesses_passwords(void **state)
+TEST(test_a_stranger_who_guesses_passwords)
 {
-    (void)state;
     QUIET({900, .refusals = 10});
     QUIET({SHOP(60)}, {SHOP(900), .refusals = 10});
     QUIET({SHOP(60)}, {SHOP(60), .refusals = 10}, {900, .refusals = 10});
@@ -437,56 +414,49 @@ static void test_a_stranger_who_guesses_passwords(void **state)
           {900, .writes = 20, .sessions = 4, .working = 4, .refusals = 10});
 }
 
-static void test_a_person_who_mistypes(void **state)
+TEST(test_a_person_who_mistypes)
 {
-    (void)state;
     QUIET({900, .errors = 0.3, .sqlstate = "42601", .sessions = 1, .working = 1});
     QUIET({SHOP(60)}, {900, .errors = 0.3, .sqlstate = "42P01", .sessions = 8, .working = 1});
     QUIET({60, .reads = 0.2, .sessions = 1, .working = 1}, {120, .refusals = 0.2});
 }
 
-static void test_jobs_that_each_wait_briefly_for_a_row(void **state)
+TEST(test_jobs_that_each_wait_briefly_for_a_row)
 {
-    (void)state;
     QUIET({900, .sessions = 2, .working = 1, .blocked = 1, .blocker_changes = true});
     QUIET({SHOP(60)}, {900, .sessions = 2, .working = 1, .blocked = 1, .blocker_changes = true});
 }
 
-static void test_a_lock_that_holds_up_a_few_is_only_a_warning(void **state)
+TEST(test_a_lock_that_holds_up_a_few_is_only_a_warning)
 {
-    (void)state;
     expect_at_most(__LINE__, EFFECT_LOCK_WAIT, STORY({SHOP(60)}, {SHOP(300), .blocked = 5}));
     expect_at_most(__LINE__, EFFECT_LOCK_WAIT, STORY({SHOP(60)}, {300, .sessions = 8, .blocked = 2}));
     QUIET({SHOP(60)}, {8, .sessions = 8, .blocked = 8}, {SHOP(60)});
     ENDS(NONE, {SHOP(60)}, {SHOP(20), .blocked = 1}, {SHOP(6)});
 }
 
-static void test_an_idle_or_a_very_busy_server(void **state)
+TEST(test_an_idle_or_a_very_busy_server)
 {
-    (void)state;
     QUIET({SHOP(60)}, {3600, .sessions = 8}, {SHOP(60)});
     QUIET({SHOP(60)}, {600, .writes = 900, .sessions = 90, .working = 30, .slow = 60}, {SHOP(600)});
 }
 
-static void test_trouble_that_passes_or_that_nobody_has_seen_last(void **state)
+TEST(test_trouble_that_passes_or_that_nobody_has_seen_last)
 {
-    (void)state;
     QUIET({SHOP(60)}, {FAILING(20, "53100")}, {SHOP(300)});
     QUIET({SHOP(60)}, {FAILING(20, "53100")}, {60, .is_unsampled = true}, {FAILING(16, "53100")}, {SHOP(60)});
     QUIET({SHOP(60)}, {SHOP(2), .resets_counters = true}, {SHOP(300)});
 }
 
-static void test_a_harmless_new_error_becomes_a_habit(void **state)
+TEST(test_a_harmless_new_error_becomes_a_habit)
 {
-    (void)state;
     ENDS(TRANSACTIONS_FAIL, {SHOP(60)}, {SHOP(44), .errors = 100, .sqlstate = "23503"});
     ENDS(NONE, {SHOP(60)}, {SHOP(1200), .errors = 100, .sqlstate = "23503"});
     ENDS(NONE, {SHOP(60)}, {SHOP(1200), .errors = 100, .sqlstate = "23505"});
 }
 
-static void test_duplicate_keys_alone_are_the_least_effect(void **state)
+TEST(test_duplicate_keys_alone_are_the_least_effect)
 {
-    (void)state;
     ENDS(DUPLICATE_KEYS, {SHOP(60)}, {SHOP(44), .duplicates = 100});
     ENDS(DUPLICATE_KEYS, {SHOP(60)}, {FAILING(200, "23505"), .reads = 20, .message = "index_tags_on_name"});
     /* A sequence is behind its table. */
@@ -494,9 +464,8 @@ static void test_duplicate_keys_alone_are_the_least_effect(void **state)
     ENDS(TRANSACTIONS_FAIL, {60, .is_replica = true}, {FAILING(44, "23505"), .reads = 20, .message = "\"tags_pkey\""});
 }
 
-static void test_duplicate_keys_hide_no_other_effect(void **state)
+TEST(test_duplicate_keys_hide_no_other_effect)
 {
-    (void)state;
     assert_string_equal(ENDS(TRANSACTIONS_FAIL, {SHOP(60)},
         {SHOP(44), .duplicates = 400, .errors = 360, .sqlstate = "42703"}).sqlstate, "42703");
     assert_string_equal(ENDS(TRANSACTIONS_FAIL, {SHOP(60)},
@@ -505,9 +474,8 @@ static void test_duplicate_keys_hide_no_other_effect(void **state)
 }
 /* clang-format on */
 
-static void test_writes_that_fail_beside_many_reads_after_a_switchover(void **state)
+TEST(test_writes_that_fail_beside_many_reads_after_a_switchover)
 {
-    (void)state;
     assert_true(
         ENDS(
             TRANSACTIONS_FAIL, {SHOP(60)},
@@ -520,55 +488,13 @@ static void test_writes_that_fail_beside_many_reads_after_a_switchover(void **st
     QUIET({60, .is_replica = true}, {SHOP(900), .errors = 2, .sqlstate = "23514"});
 }
 
-static void test_a_former_primary_is_told_from_a_replica_that_never_was_one(void **state)
+TEST(test_a_former_primary_is_told_from_a_replica_that_never_was_one)
 {
     const struct phase writes = {
         FAILING(900, "25006"), .one_session_fails = true, .is_replica = true};
 
-    (void)state;
     assert_true(ENDS(TRANSACTIONS_FAIL, {SHOP(60)}, writes).was_primary);
     assert_false(ENDS(TRANSACTIONS_FAIL, {60, .is_replica = true}, writes).was_primary);
     assert_false(
         ENDS(TRANSACTIONS_FAIL, {SHOP(60)}, {600, .is_replica = true}, writes).was_primary);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sessions_fail_and_writes_collapse),
-        cmocka_unit_test(test_pings_and_rows_that_are_rolled_back_hide_nothing),
-        cmocka_unit_test(test_an_outage_never_becomes_usual),
-        cmocka_unit_test(test_it_ends_soon_after_the_repair_and_can_come_back),
-        cmocka_unit_test(test_a_lock_is_named_with_its_holder_and_not_by_its_timeouts),
-        cmocka_unit_test(test_statements_that_have_become_slow),
-        cmocka_unit_test(test_a_role_is_refused_and_its_sessions_dwindle),
-        cmocka_unit_test(test_a_pool_that_dwindles_for_minutes),
-        cmocka_unit_test(test_a_guesser_does_not_hide_a_changed_password),
-        cmocka_unit_test(test_an_application_that_comes_from_new_addresses),
-        cmocka_unit_test(test_sessions_that_are_too_short_to_be_seen_have_no_name),
-        cmocka_unit_test(test_one_new_error_ends_most_transactions),
-        cmocka_unit_test(test_a_habit_that_grows_until_nothing_is_written),
-        cmocka_unit_test(test_an_application_that_mostly_reads),
-        cmocka_unit_test(test_an_application_with_one_session),
-        cmocka_unit_test(test_an_order_every_few_seconds),
-        cmocka_unit_test(test_a_daemon_that_starts_in_the_outage),
-        cmocka_unit_test(test_a_new_primary_that_keeps_the_clients_out),
-        cmocka_unit_test(test_without_a_log_rollbacks_and_waits_still_count),
-        cmocka_unit_test(test_transactions_that_have_always_failed_in_part),
-        cmocka_unit_test(test_a_batch_that_ends),
-        cmocka_unit_test(test_reports_after_a_batch),
-        cmocka_unit_test(test_a_stranger_who_guesses_passwords),
-        cmocka_unit_test(test_a_person_who_mistypes),
-        cmocka_unit_test(test_jobs_that_each_wait_briefly_for_a_row),
-        cmocka_unit_test(test_a_lock_that_holds_up_a_few_is_only_a_warning),
-        cmocka_unit_test(test_an_idle_or_a_very_busy_server),
-        cmocka_unit_test(test_trouble_that_passes_or_that_nobody_has_seen_last),
-        cmocka_unit_test(test_a_harmless_new_error_becomes_a_habit),
-        cmocka_unit_test(test_duplicate_keys_alone_are_the_least_effect),
-        cmocka_unit_test(test_duplicate_keys_hide_no_other_effect),
-        cmocka_unit_test(test_a_former_primary_is_told_from_a_replica_that_never_was_one),
-        cmocka_unit_test(test_writes_that_fail_beside_many_reads_after_a_switchover),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,7 +22,7 @@ static const struct sample_log *count(const char *lines, const char *prefix)
 }
 
 /* clang-format off */
-static void test_an_error_counts_once_and_other_lines_do_not(void **state)
+TEST(test_an_error_counts_once_and_other_lines_do_not)
 {
     const struct sample_log *log = count(
         TIME " [1] 23505" APP "ERROR:  duplicate key\n"
@@ -37,7 +37,6 @@ static void test_an_error_counts_once_and_other_lines_do_not(void **state)
         "the output of archive_command\n"
         TIME " [7] 28P01" APP "FATAL:  password authentication failed", PREFIX);
 
-    (void)state;
     assert_int_equal(log->count, 2);
     assert_string_equal(log->errors[0].sqlstate, "23505");
     assert_string_equal(log->errors[0].database, "shop");
@@ -50,14 +49,13 @@ static void test_an_error_counts_once_and_other_lines_do_not(void **state)
     assert_string_equal(log->errors[1].address, "10.0.0.9");
 }
 
-static void test_csvlog_with_quotes_ipv6_and_a_message_of_two_lines(void **state)
+TEST(test_csvlog_with_quotes_ipv6_and_a_message_of_two_lines)
 {
     const struct sample_log *log = count(
         TIME ",\"a,\"\"b\",\"shop\",12,\"fd00::9:40312\",65a.1,1,\"authentication\"," TIME
         ",3/7,0,FATAL,28000,\"no pg_hba.conf entry\nfor, this, host\",,,,,,,,,\"\"\n"
         TIME ",,,13,,65a.2,1,," TIME ",,0,LOG,00000,\"checkpoint starting\",,,,,,,,,\"\"\n", NULL);
 
-    (void)state;
     assert_int_equal(log->count, 1);
     assert_string_equal(log->errors[0].role, "a,\"b");
     assert_string_equal(log->errors[0].address, "fd00::9");
@@ -65,13 +63,12 @@ static void test_csvlog_with_quotes_ipv6_and_a_message_of_two_lines(void **state
 }
 /* clang-format on */
 
-static void test_the_prefix_of_a_user(void **state)
+TEST(test_the_prefix_of_a_user)
 {
     static const char prefix[] = "%t %p-%l %r %q%u@%d %e 100%% ";
     const struct sample_log *log = count(
         "2026-01-31 12:00:00 CET 7-1 10.0.0.9(4031) app@shop 28P01 100% FATAL:  no\n", prefix);
 
-    (void)state;
     assert_true(logline_prefix_is_usable(prefix));
     assert_int_equal(log->count, 1);
     assert_string_equal(log->errors[0].address, "10.0.0.9");
@@ -82,13 +79,12 @@ static void test_the_prefix_of_a_user(void **state)
     assert_false(logline_prefix_is_usable(""));
 }
 
-static void test_many_kinds_and_damaged_lines_stay_within_the_bounds(void **state)
+TEST(test_many_kinds_and_damaged_lines_stay_within_the_bounds)
 {
     static const char line[] = TIME " [7] 28P01" APP "FATAL:  \"a\",,,,,,,,,,,,,\n";
     static struct sample_log log;
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (int i = 0; i < 20000; i++) {
         char bytes[sizeof line];
@@ -100,16 +96,4 @@ static void test_many_kinds_and_damaged_lines_stay_within_the_bounds(void **stat
     }
     assert_int_equal(log.count, SAMPLE_ERRORS_MAX);
     assert_true(log.is_cut);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_error_counts_once_and_other_lines_do_not),
-        cmocka_unit_test(test_csvlog_with_quotes_ipv6_and_a_message_of_two_lines),
-        cmocka_unit_test(test_the_prefix_of_a_user),
-        cmocka_unit_test(test_many_kinds_and_damaged_lines_stay_within_the_bounds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

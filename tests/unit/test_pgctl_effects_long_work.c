@@ -6,21 +6,19 @@
 
 #define SENTENCE_SIZE 512
 
-static void test_no_work_has_no_words(void **state)
+TEST(test_no_work_has_no_words)
 {
     char sentence[SENTENCE_SIZE] = "stale";
 
-    (void)state;
     long_work_describe(&(struct sample_work){.count = 0}, sentence, sizeof sentence);
     assert_string_equal(sentence, "");
 }
 
-static void test_each_session_has_its_role_and_age_in_one_line(void **state)
+TEST(test_each_session_has_its_role_and_age_in_one_line)
 {
     struct sample_work work = {.count = 2, .job_count = 2};
     char sentence[SENTENCE_SIZE];
 
-    (void)state;
     work.jobs[0] = (struct sample_job){SAMPLE_JOB_CREATE_INDEX, "shop", "app", 7, 725000};
     work.jobs[1] = (struct sample_job){SAMPLE_JOB_TRANSACTION, "shop", "a\nb", 8, 92000};
     long_work_describe(&work, sentence, sizeof sentence);
@@ -31,27 +29,15 @@ static void test_each_session_has_its_role_and_age_in_one_line(void **state)
         "s)");
 }
 
-static void test_sessions_without_room_are_counted(void **state)
+TEST(test_sessions_without_room_are_counted)
 {
     struct sample_work work = {.count = 30, .job_count = SAMPLE_JOBS_MAX};
     char sentence[SENTENCE_SIZE];
 
-    (void)state;
     for (uint32_t i = 0; i < SAMPLE_JOBS_MAX; i++) {
         memset(work.jobs[i].role, 'r', sizeof work.jobs[i].role - 1);
         memset(work.jobs[i].database, 'd', sizeof work.jobs[i].database - 1);
     }
     long_work_describe(&work, sentence, sizeof sentence);
     assert_non_null(strstr(sentence, "); and 28 more"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_no_work_has_no_words),
-        cmocka_unit_test(test_each_session_has_its_role_and_age_in_one_line),
-        cmocka_unit_test(test_sessions_without_room_are_counted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,13 +36,12 @@ static void expect_hint(
     assert_string_equal(said == NULL ? "" : said, hint);
 }
 
-static void test_a_change_is_named_after_the_advice_and_only_if_it_can_be_the_cause(void **state)
+TEST(test_a_change_is_named_after_the_advice_and_only_if_it_can_be_the_cause)
 {
     const char *role = "; just before this began, the role \"app\" was created or changed";
     const char *promotion = "; just before this began, this server became the primary";
     const char *setting = "; 5 minutes before this began, a parameter was set for \"shop\"";
 
-    (void)state;
     expect_hint(EFFECT_CLIENTS_BLOCKED, "", "", "");
     expect_hint(EFFECT_CLIENTS_FAIL, "40P01", "", "");
     expect_hint(EFFECT_CLIENTS_FAIL, "42703", "", "");
@@ -66,12 +65,11 @@ static struct finding finding_of(const struct effect *effect)
     return one;
 }
 
-static void test_duplicate_keys_alone_are_a_note_with_the_code_of_the_warning(void **state)
+TEST(test_duplicate_keys_alone_are_a_note_with_the_code_of_the_warning)
 {
     const struct finding one = finding_of(
         &(struct effect){.kind = EFFECT_DUPLICATE_KEYS, .database = "shop", .sqlstate = "23505"});
 
-    (void)state;
     assert_string_equal(one.name, "transactions_fail");
     assert_string_equal(one.subject, "shop");
     assert_int_equal(one.level, FINDING_NOTE);
@@ -79,12 +77,11 @@ static void test_duplicate_keys_alone_are_a_note_with_the_code_of_the_warning(vo
         strstr(one.remedy, "this is harmless if the application relies on these errors"));
 }
 
-static void test_sessions_that_stay_on_a_former_primary_are_to_be_ended(void **state)
+TEST(test_sessions_that_stay_on_a_former_primary_are_to_be_ended)
 {
     struct effect effect = {.kind = EFFECT_CLIENTS_FAIL, .writes_to_replica = true};
     struct finding one = finding_of(&effect);
 
-    (void)state;
     assert_non_null(strstr(one.remedy, "point them to the VIP"));
     effect.was_primary = true;
     one = finding_of(&effect);
@@ -94,7 +91,7 @@ static void test_sessions_that_stay_on_a_former_primary_are_to_be_ended(void **s
     assert_null(strstr(one.remedy, "[...]"));
 }
 
-static void test_the_advice_for_a_lock_fits_its_holder(void **state)
+TEST(test_the_advice_for_a_lock_fits_its_holder)
 {
     static const struct {
         enum sample_blocker_kind kind;
@@ -116,7 +113,6 @@ static void test_the_advice_for_a_lock_fits_its_holder(void **state)
         .blocker = {.pid = 139, .role = "app", .is_idle = true, .age_ms = 725000}
     };
 
-    (void)state;
     for (size_t i = 0; i < 2 * ARRAY_SIZE(rows); i++) {
         struct finding one;
 
@@ -140,11 +136,10 @@ static const char *event_of(uint64_t *found_ms, enum effect_kind kind, uint64_t 
     return tell_outage(found_ms, &effect, now_ms, &text) ? sentence : "none";
 }
 
-static void test_only_the_beginning_and_the_end_of_an_outage_are_events(void **state)
+TEST(test_only_the_beginning_and_the_end_of_an_outage_are_events)
 {
     uint64_t found_ms = 0;
 
-    (void)state;
     assert_string_equal(event_of(&found_ms, EFFECT_LOGINS_REFUSED, NOW_MS), "none");
     assert_string_equal(
         event_of(&found_ms, EFFECT_CLIENTS_FAIL, NOW_MS + 35000),
@@ -155,17 +150,4 @@ static void test_only_the_beginning_and_the_end_of_an_outage_are_events(void **s
         event_of(&found_ms, EFFECT_LOCK_WAIT, NOW_MS + 55000),
         "the outage is no longer reported, after 20.0 s");
     assert_string_equal(event_of(&found_ms, EFFECT_NONE, NOW_MS + 60000), "none");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_change_is_named_after_the_advice_and_only_if_it_can_be_the_cause),
-        cmocka_unit_test(test_duplicate_keys_alone_are_a_note_with_the_code_of_the_warning),
-        cmocka_unit_test(test_sessions_that_stay_on_a_former_primary_are_to_be_ended),
-        cmocka_unit_test(test_the_advice_for_a_lock_fits_its_holder),
-        cmocka_unit_test(test_only_the_beginning_and_the_end_of_an_outage_are_events),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

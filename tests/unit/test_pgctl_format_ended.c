@@ -3,7 +3,7 @@
 #include "base/attr.h"
 #include "tests/lib/test.h"
 
-static void test_the_first_error_tells_whether_files_are_at_fault(void **state)
+TEST(test_the_first_error_tells_whether_files_are_at_fault)
 {
     static const struct {
         const char *log;
@@ -56,7 +56,6 @@ static void test_the_first_error_tells_whether_files_are_at_fault(void **state)
         {"",                                                                                                 "",                                                                             false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char why[PG_TEXT_SIZE] = "before";
 
@@ -65,11 +64,10 @@ static void test_the_first_error_tells_whether_files_are_at_fault(void **state)
     }
 }
 
-static void test_replay_that_lacks_locks_names_the_setting(void **state)
+TEST(test_replay_that_lacks_locks_names_the_setting)
 {
     char why[PG_TEXT_SIZE];
 
-    (void)state;
     assert_false(ended_parse(
         "startup|53200|FATAL:  out of shared memory\n"
         "startup|53200|HINT:  You might need to increase max_locks_per_transaction.\n",
@@ -81,14 +79,13 @@ static void test_replay_that_lacks_locks_names_the_setting(void **state)
     assert_string_equal(why, "out of shared memory");
 }
 
-static void test_only_a_signal_to_the_last_server_counts(void **state)
+TEST(test_only_a_signal_to_the_last_server_counts)
 {
 #define KILLED "LOG:  server process (PID 4711) was terminated by signal 9: Killed\n"
 #define READY  "LOG:  database system is ready to accept connections\n"
     const struct ended_process process =
         ended_find_process(READY KILLED "LOG:  worker (PID 12) exited with exit code 1\n");
 
-    (void)state;
     assert_int_equal(process.pid, 4711);
     assert_int_equal(process.signal, 9);
     assert_int_equal(ended_find_process(KILLED READY).signal, 0);
@@ -96,23 +93,10 @@ static void test_only_a_signal_to_the_last_server_counts(void **state)
     assert_int_equal(ended_find_process("(PID 1) was terminated by signal 99999999999").signal, 0);
 }
 
-static void test_only_a_panic_of_the_last_server_blames_the_disk_space(void **state)
+TEST(test_only_a_panic_of_the_last_server_blames_the_disk_space)
 {
 #define NO_SPACE "could not write to file \"pg_wal/xlogtemp.5\": No space left on device\n"
-    (void)state;
     assert_true(ended_lacks_space(READY "PANIC:  " NO_SPACE KILLED));
     assert_false(ended_lacks_space("PANIC:  " NO_SPACE READY KILLED));
     assert_false(ended_lacks_space(READY "PANIC:  stuck spinlock\nERROR:  " NO_SPACE));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_a_panic_of_the_last_server_blames_the_disk_space),
-        cmocka_unit_test(test_only_a_signal_to_the_last_server_counts),
-        cmocka_unit_test(test_the_first_error_tells_whether_files_are_at_fault),
-        cmocka_unit_test(test_replay_that_lacks_locks_names_the_setting),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,7 +6,7 @@
 #define NAME(name) HISTORY_NAME "000000000000000" name "\n"
 #define THREE      TWO "\n2\t0/5000000\tno recovery target specified\n"
 
-static void test_a_server_continues_what_it_has_in_its_history(void **state)
+TEST(test_a_server_continues_what_it_has_in_its_history)
 {
     static const struct {
         const char *theirs;
@@ -44,7 +44,6 @@ static void test_a_server_continues_what_it_has_in_its_history(void **state)
         {TWO,                     2, "",                  4, 0x4000000, false, 0        },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct pg_position end = {.timeline = cases[i].timeline, .lsn = cases[i].lsn};
         uint64_t fork_lsn = 1;
@@ -58,21 +57,19 @@ static void test_a_server_continues_what_it_has_in_its_history(void **state)
     }
 }
 
-static void test_what_is_no_history_continues_nothing(void **state)
+TEST(test_what_is_no_history_continues_nothing)
 {
     static const char *const texts[] = {"x", "1", "1\t", "0\t0/1\n", "\n\n", "1\t0/ZZ\n", "2 2 2"};
     const struct pg_position end = {.timeline = 1, .lsn = 100};
     uint64_t fork_lsn;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         assert_false(history_continues(texts[i], 7, "", end, &fork_lsn));
     }
 }
 
-static void test_twins_have_one_number_one_beginning_and_two_names(void **state)
+TEST(test_twins_have_one_number_one_beginning_and_two_names)
 {
-    (void)state;
     assert_true(history_has_twins(NAME("1") THREE, 3, NAME("2") TWO, 2));
     assert_true(history_has_twins(TWO, 2, NAME("2") THREE, 3));
     assert_true(history_has_twins(NAME("1") THREE, 3, NAME("2") THREE, 4));
@@ -83,16 +80,15 @@ static void test_twins_have_one_number_one_beginning_and_two_names(void **state)
     assert_false(history_has_twins(NAME("1") THREE, 3, "", 2));
 }
 
-static void test_the_line_behind_an_empty_one_is_read_once(void **state)
+TEST(test_the_line_behind_an_empty_one_is_read_once)
 {
     struct pg_position end;
 
-    (void)state;
     assert_false(history_ends_briefly(THREE, 16 << 20, &end));
     assert_true(history_ends_briefly(TWO "\n2\t0/3000100\tx\n", 16 << 20, &end));
 }
 
-static void test_an_archive_needs_the_whole_segments_and_the_histories_of_the_line(void **state)
+TEST(test_an_archive_needs_the_whole_segments_and_the_histories_of_the_line)
 {
     /* Timeline 3 was a side branch, and timeline 4 ended in its first segment. */
     static const char history[] = "1\t0/3000100\tx\n2\t0/5000000\tx\n4\t0/5000200\tx\n";
@@ -111,7 +107,6 @@ static void test_an_archive_needs_the_whole_segments_and_the_histories_of_the_li
         {{5, 0},         {0, 0}        },
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct pg_position file = cases[i].from;
         const bool is_found = history_next_file(history, 16 << 20, &file);
@@ -121,16 +116,14 @@ static void test_an_archive_needs_the_whole_segments_and_the_histories_of_the_li
     }
 }
 
-static void test_a_timeline_begins_where_the_last_line_says(void **state)
+TEST(test_a_timeline_begins_where_the_last_line_says)
 {
-    (void)state;
     assert_int_equal(history_begin(THREE "4\t1/6000028\tx\n" NAME("1")), 0x106000028);
     assert_int_equal(history_begin("# nothing\n"), 0);
 }
 
-static void test_the_last_name_tells_the_cluster(void **state)
+TEST(test_the_last_name_tells_the_cluster)
 {
-    (void)state;
     assert_int_equal(history_name(0xab, UINT64_MAX), 0xabffffffff);
     assert_int_equal(history_cluster(HISTORY_NAME "000000abffffffff\n" TWO), 0xab);
     assert_int_equal(history_cluster(HISTORY_NAME "000000abffffffff\n" THREE), 0);
@@ -138,7 +131,7 @@ static void test_the_last_name_tells_the_cluster(void **state)
     assert_int_equal(history_cluster(""), 0);
 }
 
-static void test_a_fail_back_shows_in_the_timelines_after_a_backup(void **state)
+TEST(test_a_fail_back_shows_in_the_timelines_after_a_backup)
 {
     static const char history[] = "# pgbaton begins timeline 000000bb00000001\n"
                                   "1\t0/3000060\tto site B\n"
@@ -148,26 +141,9 @@ static void test_a_fail_back_shows_in_the_timelines_after_a_backup(void **state)
                                   "# pgbaton begins timeline 000000aa00000003\n"
                                   "20\t0/7000060\ta failover\n";
 
-    (void)state;
     assert_true(history_changes_cluster(history, 1));
     assert_false(history_changes_cluster(history, 10)); /* Site B made it, in a shared stanza. */
     assert_false(history_changes_cluster(history, 19));
     assert_false(history_changes_cluster(history, 21));
     assert_false(history_changes_cluster(THREE, 1));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_server_continues_what_it_has_in_its_history),
-        cmocka_unit_test(test_what_is_no_history_continues_nothing),
-        cmocka_unit_test(test_the_line_behind_an_empty_one_is_read_once),
-        cmocka_unit_test(test_an_archive_needs_the_whole_segments_and_the_histories_of_the_line),
-        cmocka_unit_test(test_twins_have_one_number_one_beginning_and_two_names),
-        cmocka_unit_test(test_a_timeline_begins_where_the_last_line_says),
-        cmocka_unit_test(test_the_last_name_tells_the_cluster),
-        cmocka_unit_test(test_a_fail_back_shows_in_the_timelines_after_a_backup),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,12 +13,12 @@
 
 static char record[SIZE];
 
-static int forget(void **state)
+static void forget(void)
 {
-    (void)state;
     record[0] = '\0';
-    return 0;
 }
+
+AROUND_EACH_TEST(forget, NULL);
 
 /* A second look of the same primary must find nothing to write. */
 static void serve(const char *file)
@@ -71,9 +71,8 @@ static void assert_value(const char *file, const char *name, const char *expecte
     assert_string_equal(value, expected);
 }
 
-static void test_only_parameters_that_change_results_pass(void **state)
+TEST(test_only_parameters_that_change_results_pass)
 {
-    (void)state;
     serve("default_transaction_read_only = on\nshared_preload_libraries = 'x'\nwork_mem = 1GB\n"
           "session_preload_libraries = 'x'\nsynchronous_commit = off\nlog_timezone = 'UTC'\n");
     assert_string_equal(record, "");
@@ -81,11 +80,10 @@ static void test_only_parameters_that_change_results_pass(void **state)
     assert_string_equal(record, "search_path= timezone=Asia/Tokyo");
 }
 
-static void test_any_text_arrives_as_it_was(void **state)
+TEST(test_any_text_arrives_as_it_was)
 {
     char file[SIZE] = "work_mem = '1MB'";
 
-    (void)state;
     serve("search_path = '\"$user\", \"it''s #1=\\\\ 100%41\\n\xe4!\"'\n");
     promote(file);
     assert_value(file, "search_path", "\"$user\", \"it's #1=\\ 100%41\n\xe4!\"");
@@ -93,12 +91,11 @@ static void test_any_text_arrives_as_it_was(void **state)
     assert_string_equal(file, "work_mem = '1MB'\n");
 }
 
-static void test_a_value_that_has_ended_leaves_the_node_that_first_had_it(void **state)
+TEST(test_a_value_that_has_ended_leaves_the_node_that_first_had_it)
 {
     char first[SIZE] = TOKYO;
     char second[SIZE] = "";
 
-    (void)state;
     serve(first);
     promote(second);
     serve(ROME);
@@ -109,11 +106,10 @@ static void test_a_value_that_has_ended_leaves_the_node_that_first_had_it(void *
     assert_string_equal(first, "");
 }
 
-static void test_a_replaced_value_of_a_former_primary_does_not_return(void **state)
+TEST(test_a_replaced_value_of_a_former_primary_does_not_return)
 {
     char first[SIZE] = TOKYO;
 
-    (void)state;
     serve(first);
     serve(ROME);
     promote(first);
@@ -122,11 +118,10 @@ static void test_a_replaced_value_of_a_former_primary_does_not_return(void **sta
     assert_string_equal(first, "");
 }
 
-static void test_an_own_value_stays_unless_the_primary_has_one_and_then_returns(void **state)
+TEST(test_an_own_value_stays_unless_the_primary_has_one_and_then_returns)
 {
     char file[SIZE] = ROME;
 
-    (void)state;
     serve(TOKYO);
     assert_int_not_equal(rewrite(file, record, 0), 0);
     assert_value(file, "timezone", "Asia/Tokyo");
@@ -137,11 +132,10 @@ static void test_an_own_value_stays_unless_the_primary_has_one_and_then_returns(
     assert_string_equal(file, ROME);
 }
 
-static void test_a_value_that_all_nodes_have_stays_theirs(void **state)
+TEST(test_a_value_that_all_nodes_have_stays_theirs)
 {
     char file[SIZE] = TOKYO;
 
-    (void)state;
     serve(TOKYO);
     serve("");
     serve(TOKYO);
@@ -150,11 +144,10 @@ static void test_a_value_that_all_nodes_have_stays_theirs(void **state)
     assert_string_equal(file, TOKYO);
 }
 
-static void test_a_later_change_on_the_successor_stays(void **state)
+TEST(test_a_later_change_on_the_successor_stays)
 {
     static const char *const changes[] = {"", "timezone = 'UTC'\n"};
 
-    (void)state;
     serve(TOKYO);
     for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
         char file[SIZE] = ROME;
@@ -167,14 +160,13 @@ static void test_a_later_change_on_the_successor_stays(void **state)
     }
 }
 
-static void test_a_skipped_or_unreadable_value_changes_nothing(void **state)
+TEST(test_a_skipped_or_unreadable_value_changes_nothing)
 {
     static const char *const records[] = {"timezone",     "timezone=a'b", "timezone=%4",
                                           "timezone=%00", "work_mem=1GB", " = ! "};
     char file[SIZE] = ROME;
     char line[SIZE];
 
-    (void)state;
     assert_int_equal(rewrite(file, "timezone=UTC", UINT32_MAX), 0);
     for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
         assert_int_equal(rewrite(file, records[i], 0), 0);
@@ -185,12 +177,11 @@ static void test_a_skipped_or_unreadable_value_changes_nothing(void **state)
     assert_string_equal(record, "");
 }
 
-static void test_the_record_forgets_the_oldest_values(void **state)
+TEST(test_the_record_forgets_the_oldest_values)
 {
     char oldest[SIZE] = "extra_float_digits = 0\n";
     char newest[SIZE];
 
-    (void)state;
     for (int i = 0; i <= INHERITANCE_ENDED_MAX; i++) {
         (void)snprintf(newest, sizeof newest, "extra_float_digits = %d\n", i);
         serve(newest);
@@ -198,23 +189,4 @@ static void test_the_record_forgets_the_oldest_values(void **state)
     serve("");
     assert_int_equal(rewrite(oldest, record, 0), 0);
     assert_int_not_equal(rewrite(newest, record, 0), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_only_parameters_that_change_results_pass, forget),
-        cmocka_unit_test_setup(test_any_text_arrives_as_it_was, forget),
-        cmocka_unit_test_setup(
-            test_a_value_that_has_ended_leaves_the_node_that_first_had_it, forget),
-        cmocka_unit_test_setup(test_a_replaced_value_of_a_former_primary_does_not_return, forget),
-        cmocka_unit_test_setup(
-            test_an_own_value_stays_unless_the_primary_has_one_and_then_returns, forget),
-        cmocka_unit_test_setup(test_a_value_that_all_nodes_have_stays_theirs, forget),
-        cmocka_unit_test_setup(test_a_later_change_on_the_successor_stays, forget),
-        cmocka_unit_test_setup(test_a_skipped_or_unreadable_value_changes_nothing, forget),
-        cmocka_unit_test_setup(test_the_record_forgets_the_oldest_values, forget),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,12 +4,11 @@
 
 #define HEAD(lsn) "rmgr: Transaction len (rec/tot):     46/    46, tx:        735, lsn: " lsn ", "
 
-static void test_commits_are_counted_and_nothing_else(void **state)
+TEST(test_commits_are_counted_and_nothing_else)
 {
     struct pg_lost_wal lost = {0};
     struct lost_own own = {0};
 
-    (void)state;
     lost_count_line(&lost, &own, HEAD("0/0155D4E8") "desc: ABORT 2026-12-23 21:58:07.000001 UTC\n");
     assert_int_equal(lost.transactions, 0);
     lost_count_line(
@@ -27,12 +26,11 @@ static void test_commits_are_counted_and_nothing_else(void **state)
 }
 
 /* Its client was told that it can be committed, whatever happens. */
-static void test_a_prepared_transaction_is_counted_once(void **state)
+TEST(test_a_prepared_transaction_is_counted_once)
 {
     struct pg_lost_wal lost = {0};
     struct lost_own own = {0};
 
-    (void)state;
     lost_count_line(
         &lost, &own, HEAD("0/0155D400") "desc: PREPARE gid desc: COMMIT 20\033[2J: 2026-12-23\n");
     assert_int_equal(lost.transactions, 1);
@@ -45,13 +43,12 @@ static void test_a_prepared_transaction_is_counted_once(void **state)
     assert_int_equal(lost.transactions, 1);
 }
 
-static void test_a_commit_of_the_daemon_is_no_loss(void **state)
+TEST(test_a_commit_of_the_daemon_is_no_loss)
 {
     static const char commit[] = HEAD("0/0155D528") "desc: COMMIT 2026-12-23 21:58:08.123456 UTC\n";
     struct pg_lost_wal lost = {0};
     struct lost_own own = {0};
 
-    (void)state;
     lost_count_line(&lost, &own, "rmgr: LogicalMessage tx:        734, " LOST_OWN_MESSAGE);
     lost_count_line(&lost, &own, commit);
     assert_int_equal(lost.transactions, 1);
@@ -65,12 +62,11 @@ static void test_a_commit_of_the_daemon_is_no_loss(void **state)
     assert_int_equal(lost.transactions, 2);
 }
 
-static void test_nor_is_one_whose_message_was_rolled_back(void **state)
+TEST(test_nor_is_one_whose_message_was_rolled_back)
 {
     struct pg_lost_wal lost = {0};
     struct lost_own own = {0};
 
-    (void)state;
     lost_count_line(&lost, &own, "rmgr: LogicalMessage tx:        735, " LOST_OWN_MESSAGE);
     lost_count_line(&lost, &own, "tx: 735, desc: ABORT 2026-12-23 21:58:08.1 UTC\n");
     lost_count_line(&lost, &own, "tx: 734, desc: COMMIT 2026-12-23 21:58:08.2 UTC\n");
@@ -80,7 +76,7 @@ static void test_nor_is_one_whose_message_was_rolled_back(void **state)
     assert_int_equal(lost.transactions, 1);
 }
 
-static void test_a_report_comes_back_as_it_was(void **state)
+TEST(test_a_report_comes_back_as_it_was)
 {
     const struct pg_lost_wal lost = {
         .wall_ms = UINT64_MAX,
@@ -94,7 +90,6 @@ static void test_a_report_comes_back_as_it_was(void **state)
     char text[LOST_REPORT_SIZE];
     struct pg_lost_wal back;
 
-    (void)state;
     lost_print(&lost, text);
     assert_true(lost_parse(text, &back));
     assert_int_equal(back.wall_ms, lost.wall_ms);
@@ -109,29 +104,14 @@ static void test_a_report_comes_back_as_it_was(void **state)
 
 #define LEFT_1 "# pgbaton left timeline 1 at 90000 before 2048\n"
 
-static void test_only_an_undo_brings_transactions_back(void **state)
+TEST(test_only_an_undo_brings_transactions_back)
 {
     struct pg_lost_wal lost = {.wall_ms = 91000, .timeline = 1, .from_lsn = 0x100, .to_lsn = 0x900};
 
-    (void)state;
     assert_true(lost_is_back(&lost, "1\t0/900\tundo\n" LEFT_1));
     assert_false(lost_is_back(&lost, "1\t0/100\trestore\n" LEFT_1));
     assert_false(lost_is_back(&lost, "1\t0/8F8\tonly a part\n" LEFT_1));
     assert_false(lost_is_back(&lost, "1\t0/900\tfailover\n"));
     lost.wall_ms = 1000;
     assert_false(lost_is_back(&lost, "1\t0/900\tundo\n" LEFT_1));
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_commits_are_counted_and_nothing_else),
-        cmocka_unit_test(test_a_prepared_transaction_is_counted_once),
-        cmocka_unit_test(test_a_commit_of_the_daemon_is_no_loss),
-        cmocka_unit_test(test_nor_is_one_whose_message_was_rolled_back),
-        cmocka_unit_test(test_a_report_comes_back_as_it_was),
-        cmocka_unit_test(test_only_an_undo_brings_transactions_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,13 +5,12 @@
 
 #define HEAD "scope: ha\nname: n1\n"
 
-static void test_the_largest_list_is_read_back(void **state)
+TEST(test_the_largest_list_is_read_back)
 {
     struct members members = {.count = MEMBERS_MAX};
     struct members back = {.count = 0};
     char text[MEMBERS_TEXT_SIZE];
 
-    (void)state;
     memset(members.scope, 's', sizeof members.scope - 1);
     memset(members.name, 'n', sizeof members.name - 1);
     for (uint32_t i = 0; i < MEMBERS_MAX; i++) {
@@ -24,22 +23,20 @@ static void test_the_largest_list_is_read_back(void **state)
     assert_false(members_parse(text, &back));
 }
 
-static void test_a_damaged_list_is_refused(void **state)
+TEST(test_a_damaged_list_is_refused)
 {
     static const char *const texts[] = {"", HEAD, HEAD "member: a:22", "name: n1\nmember: a:1\n"};
     struct members members;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         assert_false(members_parse(texts[i], &members));
     }
 }
 
-static void test_a_list_is_only_about_its_own_cluster(void **state)
+TEST(test_a_list_is_only_about_its_own_cluster)
 {
     struct members members;
 
-    (void)state;
     assert_true(members_parse(HEAD "member: a:1\nnewer: key\nmember: b:1\n", &members));
     assert_true(members_have(&members, "ha", "B.:1"));
     assert_false(members_have(&members, "ha", "b:2"));
@@ -49,15 +46,4 @@ static void test_a_list_is_only_about_its_own_cluster(void **state)
     assert_false(members_were_with(&members, "other", "n1"));
     members.count = 1;
     assert_false(members_were_with(&members, "ha", "n1"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_largest_list_is_read_back),
-        cmocka_unit_test(test_a_damaged_list_is_refused),
-        cmocka_unit_test(test_a_list_is_only_about_its_own_cluster),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 
 #define PROGRAM "/usr/lib/postgresql/15/bin/postgres"
 
-static void test_the_configuration_file_of_a_command_line_is_found(void **state)
+TEST(test_the_configuration_file_of_a_command_line_is_found)
 {
     static const struct {
         const char *text;
@@ -30,7 +30,6 @@ static void test_the_configuration_file_of_a_command_line_is_found(void **state)
         {"",                                                                              NULL,                                      NULL                         },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char path[64];
         char dir[64];
@@ -42,13 +41,4 @@ static void test_the_configuration_file_of_a_command_line_is_found(void **state)
             assert_string_equal(dir, cases[i].dir);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_configuration_file_of_a_command_line_is_found),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

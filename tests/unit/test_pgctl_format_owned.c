@@ -5,11 +5,10 @@
 
 #include "tests/lib/test.h"
 
-static void test_the_database_is_never_the_nodes_even_if_a_setting_names_it(void **state)
+TEST(test_the_database_is_never_the_nodes_even_if_a_setting_names_it)
 {
     const char *const conf = "archive_cleanup_command = 'clean pg_wal/ base'\n";
 
-    (void)state;
     assert_int_equal(owned_judge("pg_wal", true, conf), OWNED_BY_DATABASE);
     assert_int_equal(owned_judge("pg_wal", false, conf), OWNED_BY_DATABASE);
     assert_int_equal(owned_judge("base", true, conf), OWNED_BY_DATABASE);
@@ -18,9 +17,8 @@ static void test_the_database_is_never_the_nodes_even_if_a_setting_names_it(void
     assert_int_equal(owned_judge("pgbaton.record", false, conf), OWNED_BY_DATABASE);
 }
 
-static void test_other_files_and_the_usual_log_are_the_nodes(void **state)
+TEST(test_other_files_and_the_usual_log_are_the_nodes)
 {
-    (void)state;
     assert_int_equal(owned_judge("server.crt", false, ""), OWNED_BY_NODE);
     assert_int_equal(owned_judge("pg_hba.conf", false, ""), OWNED_BY_NODE);
     assert_int_equal(owned_judge("postgresql.auto.conf", false, ""), OWNED_BY_NODE);
@@ -29,7 +27,7 @@ static void test_other_files_and_the_usual_log_are_the_nodes(void **state)
     assert_int_equal(owned_judge("log", true, ""), OWNED_BY_NODE);
 }
 
-static void test_another_directory_is_the_nodes_only_if_its_configuration_names_it(void **state)
+TEST(test_another_directory_is_the_nodes_only_if_its_configuration_names_it)
 {
     static const char *const naming[] = {
         "ssl_cert_file = 'tls/server.crt'", "log_directory=tls",
@@ -43,22 +41,10 @@ static void test_another_directory_is_the_nodes_only_if_its_configuration_names_
         "a = 'mtls'",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(naming); i++) {
         assert_int_equal(owned_judge("tls", true, naming[i]), OWNED_BY_NODE);
     }
     for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
         assert_int_equal(owned_judge("tls", true, others[i]), OWNED_BY_UNKNOWN);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_database_is_never_the_nodes_even_if_a_setting_names_it),
-        cmocka_unit_test(test_other_files_and_the_usual_log_are_the_nodes),
-        cmocka_unit_test(test_another_directory_is_the_nodes_only_if_its_configuration_names_it),
-    };
-
-    return cmocka_run_group_tests_name("pgctl/owned", tests, NULL, NULL);
 }

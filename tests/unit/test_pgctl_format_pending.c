@@ -25,11 +25,10 @@ static const char *reasons_of(size_t length)
     return reasons;
 }
 
-static void test_settings_that_do_not_fit_are_counted(void **state)
+TEST(test_settings_that_do_not_fit_are_counted)
 {
     char copy[ROOM];
 
-    (void)state;
     pending_copy(copy, sizeof copy, reasons_of(ROOM - 1));
     assert_string_equal(copy, reasons_of(ROOM - 1));
     pending_copy(copy, sizeof copy, reasons_of(ROOM));
@@ -37,13 +36,4 @@ static void test_settings_that_do_not_fit_are_counted(void **state)
         copy, "{ \"a\" : {\"old_value\" : \"\\\"}\", \"new_value\" : \"\\\\\"}, \""));
     assert_true(
         text_ends_with(copy, "}, \"and 1 more\" : {\"old_value\" : \"\", \"new_value\" : \"\"} }"));
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_settings_that_do_not_fit_are_counted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

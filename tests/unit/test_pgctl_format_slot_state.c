@@ -17,24 +17,22 @@
     "70676f7574707574"                                                 \
     "000000000000000000000000000000" ZEROS_16 ZEROS_16 ZEROS_16
 
-static void test_the_file_of_a_slot_is_read(void **state)
+TEST(test_the_file_of_a_slot_is_read)
 {
     struct slot_state slot;
 
-    (void)state;
     assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
     assert_int_equal(slot.size, 200);
     assert_int_equal(slot.restart_lsn, 0x19212F8);
     assert_int_equal(slot.bytes[0], 0xa1);
 }
 
-static void test_what_postgresql_would_not_start_with_is_refused(void **state)
+TEST(test_what_postgresql_would_not_start_with_is_refused)
 {
     char text[] = HEAD NAME REST;
     char long_text[SLOT_STATE_SIZE * 2 + 3];
     struct slot_state slot;
 
-    (void)state;
     assert_false(slot_state_read(text, "y", &slot));
     assert_int_equal(slot.size, 0);
     assert_false(slot_state_read("", "x", &slot));
@@ -53,12 +51,11 @@ static void test_what_postgresql_would_not_start_with_is_refused(void **state)
     assert_false(slot_state_read(long_text, "x", &slot));
 }
 
-static void test_the_snapshot_may_be_missing_but_not_cut_off(void **state)
+TEST(test_the_snapshot_may_be_missing_but_not_cut_off)
 {
     static char long_text[SLOT_SNAPSHOT_SIZE * 2 + 3];
     struct slot_state slot;
 
-    (void)state;
     assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
     assert_true(slot_state_add_snapshot(NULL, &slot));
     assert_int_equal(slot.snapshot_size, 0);
@@ -69,12 +66,11 @@ static void test_the_snapshot_may_be_missing_but_not_cut_off(void **state)
     assert_false(slot_state_add_snapshot(long_text, &slot));
 }
 
-static void test_the_file_of_any_slot_is_summarized(void **state)
+TEST(test_the_file_of_any_slot_is_summarized)
 {
     struct slot_summary summary;
     struct slot_state slot;
 
-    (void)state;
     assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
     assert_true(slot_state_summarize(slot.bytes, slot.size, &summary));
     assert_true(summary.is_logical && summary.is_persistent);
@@ -87,7 +83,7 @@ static void test_the_file_of_any_slot_is_summarized(void **state)
     assert_false(slot_state_summarize(&slot.bytes[1], slot.size - 1, &summary));
 }
 
-static void test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps(void **state)
+TEST(test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps)
 {
     struct slot_summary summary;
     struct slot_state slot;
@@ -95,7 +91,6 @@ static void test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps(void
     uint32_t checksum;
     char hex[2 * SLOT_STATE_SIZE + 1];
 
-    (void)state;
     assert_true(slot_state_read(HEAD NAME REST, "x", &slot));
     assert_true(slot_state_summarize(slot.bytes, slot.size, &summary) && !summary.has_failover);
     slot.bytes[193] = slot.bytes[194] = 1; /* Version 17 has synced and failover there. */
@@ -115,9 +110,8 @@ static void test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps(void
     assert_int_equal(summary.restart_lsn, 0);
 }
 
-static void test_transactions_are_compared_across_their_last_number(void **state)
+TEST(test_transactions_are_compared_across_their_last_number)
 {
-    (void)state;
     assert_true(slot_xid_reaches(731, 731));
     assert_true(slot_xid_reaches(732, 731));
     assert_false(slot_xid_reaches(731, 732));
@@ -125,14 +119,13 @@ static void test_transactions_are_compared_across_their_last_number(void **state
     assert_false(slot_xid_reaches(UINT32_MAX - 5, 5));
 }
 
-static void test_a_physical_slot_is_made_in_the_layout_of_any_other(void **state)
+TEST(test_a_physical_slot_is_made_in_the_layout_of_any_other)
 {
     struct slot_state logical;
     struct slot_state physical;
     struct slot_layout layout;
     struct slot_summary summary;
 
-    (void)state;
     assert_true(slot_state_read(HEAD NAME REST, "x", &logical));
     assert_true(slot_state_read_layout(logical.bytes, logical.size, &layout));
     assert_true(slot_state_make_physical(layout, "cdc", &physical));
@@ -148,32 +141,15 @@ static void test_a_physical_slot_is_made_in_the_layout_of_any_other(void **state
     assert_false(slot_state_read_layout(logical.bytes, logical.size, &layout));
 }
 
-static void test_a_set_of_names_takes_each_valid_name_once(void **state)
+TEST(test_a_set_of_names_takes_each_valid_name_once)
 {
     static struct slot_names names;
     char bytes[32];
     struct text text;
 
-    (void)state;
     assert_true(slot_names_parse(&names, "\n a  b_2 a\n"));
     assert_false(slot_names_parse(&names, "../x it's " ZEROS_16 ZEROS_16 " c"));
     text_init(&text, bytes, sizeof bytes);
     slot_names_print(&names, &text);
     assert_string_equal(bytes, "a b_2 c");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_file_of_a_slot_is_read),
-        cmocka_unit_test(test_what_postgresql_would_not_start_with_is_refused),
-        cmocka_unit_test(test_the_snapshot_may_be_missing_but_not_cut_off),
-        cmocka_unit_test(test_the_file_of_any_slot_is_summarized),
-        cmocka_unit_test(test_a_copy_keeps_failover_and_is_not_one_that_postgresql_keeps),
-        cmocka_unit_test(test_transactions_are_compared_across_their_last_number),
-        cmocka_unit_test(test_a_physical_slot_is_made_in_the_layout_of_any_other),
-        cmocka_unit_test(test_a_set_of_names_takes_each_valid_name_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

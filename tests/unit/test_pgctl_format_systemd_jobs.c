@@ -6,32 +6,20 @@ static bool brings_back(const char *jobs)
     return systemd_jobs_bring_back(jobs, "pgbaton.service");
 }
 
-static void test_a_restart_of_the_unit_or_a_reboot_brings_it_back(void **state)
+TEST(test_a_restart_of_the_unit_or_a_reboot_brings_it_back)
 {
-    (void)state;
     assert_true(brings_back("1234 pgbaton.service restart running\n"));
     assert_true(brings_back("  98 pgbaton.service stop  running\n 7 reboot.target start waiting"));
     assert_true(brings_back("\n7 kexec.target start waiting\n"));
     assert_true(brings_back("7 soft-reboot.target start waiting\n"));
 }
 
-static void test_no_other_job_does(void **state)
+TEST(test_no_other_job_does)
 {
-    (void)state;
     assert_false(brings_back(""));
     assert_false(brings_back("No jobs running.\n"));
     assert_false(brings_back("98 pgbaton.service stop running\n7 poweroff.target start waiting\n"));
     assert_false(brings_back("98 old-pgbaton.service restart running\n"));
     assert_false(brings_back("7 reboot.target stop waiting\n"));
     assert_false(brings_back("98 pgbaton.service\nrestart\n"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_restart_of_the_unit_or_a_reboot_brings_it_back),
-        cmocka_unit_test(test_no_other_job_does),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

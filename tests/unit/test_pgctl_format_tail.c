@@ -11,11 +11,10 @@ static const struct tail_message question = {
     .from_lsn = 0x50000F0,
 };
 
-static void test_a_piece_ends_with_the_wal_with_its_segment_or_at_its_limit(void **state)
+TEST(test_a_piece_ends_with_the_wal_with_its_segment_or_at_its_limit)
 {
     struct tail_message message = question;
 
-    (void)state;
     assert_int_equal(tail_piece_bytes(&message, SEGMENT_BYTES), 0x10);
     message.from_lsn = 0x4FFFF00;
     assert_int_equal(tail_piece_bytes(&message, SEGMENT_BYTES), 0x100);
@@ -23,13 +22,12 @@ static void test_a_piece_ends_with_the_wal_with_its_segment_or_at_its_limit(void
     assert_int_equal(tail_piece_bytes(&message, SEGMENT_BYTES), TAIL_PIECE_BYTES_MAX);
 }
 
-static void test_an_answer_repeats_the_question_and_has_the_wal(void **state)
+TEST(test_an_answer_repeats_the_question_and_has_the_wal)
 {
     uint8_t bytes[TAIL_HEADER_BYTES + 0x10] = {0};
     struct tail_message answer = question;
     struct tail_message parsed;
 
-    (void)state;
     answer.kind = TAIL_ANSWER;
     tail_put_header(&answer, bytes);
     assert_true(tail_parse(bytes, sizeof bytes, &parsed));
@@ -42,13 +40,12 @@ static void test_an_answer_repeats_the_question_and_has_the_wal(void **state)
     assert_ptr_equal(parsed.wal, &bytes[TAIL_HEADER_BYTES]);
 }
 
-static void test_nothing_lies_behind_the_end(void **state)
+TEST(test_nothing_lies_behind_the_end)
 {
     uint8_t bytes[TAIL_HEADER_BYTES + 0x11] = {0};
     struct tail_message message = question;
     struct tail_message parsed;
 
-    (void)state;
     message.kind = TAIL_ANSWER;
     tail_put_header(&message, bytes);
     assert_false(tail_parse(bytes, sizeof bytes, &parsed));
@@ -57,28 +54,15 @@ static void test_nothing_lies_behind_the_end(void **state)
     assert_false(tail_parse(bytes, TAIL_HEADER_BYTES, &parsed));
 }
 
-static void test_other_bytes_are_no_message(void **state)
+TEST(test_other_bytes_are_no_message)
 {
     uint8_t bytes[TAIL_HEADER_BYTES + 1] = {0};
     struct tail_message parsed;
 
-    (void)state;
     tail_put_header(&question, bytes);
     assert_true(tail_parse(bytes, TAIL_HEADER_BYTES, &parsed));
     assert_false(tail_parse(bytes, TAIL_HEADER_BYTES - 1, &parsed));
     assert_false(tail_parse(bytes, TAIL_HEADER_BYTES + 1, &parsed)); /* A question has no WAL. */
     bytes[3] = TAIL_ANSWER + 1;
     assert_false(tail_parse(bytes, TAIL_HEADER_BYTES, &parsed));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_piece_ends_with_the_wal_with_its_segment_or_at_its_limit),
-        cmocka_unit_test(test_an_answer_repeats_the_question_and_has_the_wal),
-        cmocka_unit_test(test_nothing_lies_behind_the_end),
-        cmocka_unit_test(test_other_bytes_are_no_message),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,7 +14,7 @@
 #define DIR "/data.pgpass." TRIAL_DIR "/"
 
 /* What PostgreSQL 15 wrote for each of these mistakes. */
-static void test_complaints_are_found_in_what_postgresql_writes(void **state)
+TEST(test_complaints_are_found_in_what_postgresql_writes)
 {
     static const struct {
         const char *output;
@@ -72,7 +72,6 @@ static void test_complaints_are_found_in_what_postgresql_writes(void **state)
         {"",                                                                                         false, 1, TRIAL_PARAMETERS, "it exits without reporting a reason",                         NULL},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct trial_complaint complaints[TRIAL_COMPLAINTS_MAX];
 
@@ -91,7 +90,7 @@ static void test_complaints_are_found_in_what_postgresql_writes(void **state)
     }
 }
 
-static void test_a_file_that_may_be_absent_is_no_complaint(void **state)
+TEST(test_a_file_that_may_be_absent_is_no_complaint)
 {
     static const char output[] =
         "LOG:  skipping missing configuration file \"/run/more.conf\"\n" STARTS
@@ -99,12 +98,11 @@ static void test_a_file_that_may_be_absent_is_no_complaint(void **state)
         "CONTEXT:  line 1 of configuration file \"" DIR "pg_hba.conf\"\n" PASSED;
     struct trial_complaint complaints[TRIAL_COMPLAINTS_MAX];
 
-    (void)state;
     assert_int_equal(trial_read(output, complaints), 0);
 }
 
 /* As PostgreSQL 15 and 17 write it. */
-static void test_why_a_server_cannot_listen_is_told_with_what_helps(void **state)
+TEST(test_why_a_server_cannot_listen_is_told_with_what_helps)
 {
     static const struct {
         const char *output;
@@ -134,7 +132,6 @@ static void test_why_a_server_cannot_listen_is_told_with_what_helps(void **state
         {"LOG:  could not bind IPv6 address \"::1\": Cannot assign requested address\n" PASSED,       ""                               },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char why[PG_TEXT_SIZE];
 
@@ -143,7 +140,7 @@ static void test_why_a_server_cannot_listen_is_told_with_what_helps(void **state
     }
 }
 
-static void test_a_complaint_is_about_one_parameter(void **state)
+TEST(test_a_complaint_is_about_one_parameter)
 {
     static const char params[] = "max_connections = '100'\n"
                                  "huge_pages = 'on'\n"
@@ -173,7 +170,6 @@ static void test_a_complaint_is_about_one_parameter(void **state)
         {"the moon is full",                                                                NULL                      },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char name[PG_NAME_SIZE];
 
@@ -188,16 +184,4 @@ static void test_a_complaint_is_about_one_parameter(void **state)
         trial_missing_memory("FATAL:  could not map anonymous shared memory: Cannot allocate\n"
                              "HINT:  To reduce the request size (currently 984228790272 bytes)"),
         984228790272);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_complaints_are_found_in_what_postgresql_writes),
-        cmocka_unit_test(test_a_file_that_may_be_absent_is_no_complaint),
-        cmocka_unit_test(test_why_a_server_cannot_listen_is_told_with_what_helps),
-        cmocka_unit_test(test_a_complaint_is_about_one_parameter),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

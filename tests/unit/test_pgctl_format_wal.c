@@ -6,12 +6,11 @@
 
 static const struct wal_shape usual = {.segment_bytes = 16777216, .page_bytes = 8192};
 
-static void test_segment_names_are_places(void **state)
+TEST(test_segment_names_are_places)
 {
     uint32_t timeline = 0;
     uint64_t lsn = 0;
 
-    (void)state;
     assert_true(wal_segment_parse("000000010000000000000001", usual, &timeline, &lsn));
     assert_int_equal(timeline, 1);
     assert_int_equal(lsn, 0x1000000);
@@ -20,12 +19,11 @@ static void test_segment_names_are_places(void **state)
     assert_int_equal(lsn, UINT64_C(0x2FF000000));
 }
 
-static void test_a_place_has_the_name_of_its_segment(void **state)
+TEST(test_a_place_has_the_name_of_its_segment)
 {
     static const struct wal_shape largest = {.segment_bytes = 1073741824, .page_bytes = 8192};
     char name[WAL_SEGMENT_NAME_SIZE];
 
-    (void)state;
     wal_segment_print(1, 0x1511A88, usual, name);
     assert_string_equal(name, "000000010000000000000001");
     wal_segment_print(10, UINT64_C(0x2FF000000), usual, name);
@@ -34,7 +32,7 @@ static void test_a_place_has_the_name_of_its_segment(void **state)
     assert_string_equal(name, "FFFFFFFFFFFFFFFF00000003");
 }
 
-static void test_other_names_are_no_segments(void **state)
+TEST(test_other_names_are_no_segments)
 {
     static const char *const names[] = {
         "",
@@ -46,7 +44,6 @@ static void test_other_names_are_no_segments(void **state)
         "00000001000000000000001",
         "00000001000000000000000a"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         uint32_t timeline = 0;
         uint64_t lsn = 0;
@@ -55,7 +52,7 @@ static void test_other_names_are_no_segments(void **state)
     }
 }
 
-static void test_a_record_ends_behind_its_bytes_and_the_headers_between(void **state)
+TEST(test_a_record_ends_behind_its_bytes_and_the_headers_between)
 {
     static const struct {
         uint64_t lsn;
@@ -71,15 +68,13 @@ static void test_a_record_ends_behind_its_bytes_and_the_headers_between(void **s
         {0x1FFFF88, 121,        0x2000030}, /* The first page of a segment has a longer one. */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(wal_record_end(cases[i].lsn, cases[i].bytes, usual), cases[i].end);
     }
 }
 
-static void test_the_next_record_is_behind_this_one_or_in_the_next_segment(void **state)
+TEST(test_the_next_record_is_behind_this_one_or_in_the_next_segment)
 {
-    (void)state;
     assert_int_equal(wal_record_next(0x1511A88, 114, usual), 0x1511B00);
     assert_int_equal(wal_record_next(0x1511A88, 25, usual), 0x1511AA8);
     assert_int_equal(wal_record_begin(0x1511AA8, usual), 0x1511AA8);
@@ -89,7 +84,7 @@ static void test_the_next_record_is_behind_this_one_or_in_the_next_segment(void 
     assert_int_equal(wal_record_next(UINT64_C(0x203FFFFE8), 24, usual), UINT64_C(0x204000000));
 }
 
-static void test_the_end_of_wal_is_in_the_complaint(void **state)
+TEST(test_the_end_of_wal_is_in_the_complaint)
 {
     static const struct {
         const char *words;
@@ -109,7 +104,6 @@ static void test_the_end_of_wal_is_in_the_complaint(void **state)
         {"",                                                                                    WAL_STOP_UNKNOWN, 0        },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         uint64_t lsn = 0;
 
@@ -118,7 +112,7 @@ static void test_the_end_of_wal_is_in_the_complaint(void **state)
     }
 }
 
-static void test_a_history_says_to_which_timeline_a_position_belongs(void **state)
+TEST(test_a_history_says_to_which_timeline_a_position_belongs)
 {
     static const char history[] = "1\t0/3000060\tno recovery target specified\n"
                                   "\n"
@@ -137,7 +131,6 @@ static void test_a_history_says_to_which_timeline_a_position_belongs(void **stat
         {0x106000028, 7},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(wal_history_timeline(history, cases[i].lsn, 7), cases[i].timeline);
     }
@@ -145,7 +138,7 @@ static void test_a_history_says_to_which_timeline_a_position_belongs(void **stat
     assert_int_equal(wal_history_timeline("1 0/", 5, 3), 3);
 }
 
-static void test_a_record_that_the_last_segment_cuts_off_does_not_count(void **state)
+TEST(test_a_record_that_the_last_segment_cuts_off_does_not_count)
 {
     static const struct {
         uint64_t page_lsn;
@@ -165,7 +158,6 @@ static void test_a_record_that_the_last_segment_cuts_off_does_not_count(void **s
     };
     uint8_t page[8192];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         size_t at = (cases[i].page_lsn == 0x1000000 ? 40 : 24) + (cases[i].rest + 7) / 8 * 8;
         uint64_t end_lsn = 0;
@@ -209,9 +201,8 @@ static bool finds_file_copy(uint32_t at, uint8_t info, uint8_t manager, uint32_t
     return wal_search_has_file_copy(&search);
 }
 
-static void test_a_copy_of_a_database_is_found_wherever_its_record_begins(void **state)
+TEST(test_a_copy_of_a_database_is_found_wherever_its_record_begins)
 {
-    (void)state;
     for (uint32_t at = 48; at < 8192; at += 8) {
         assert_true(finds_file_copy(at, 0x01, 4, at));
         assert_false(finds_file_copy(at, 0x01, 4, at + 8));
@@ -239,11 +230,10 @@ static bool ends_in_shutdown(uint64_t lsn, uint8_t kind, uint64_t redo_lsn, uint
     return wal_ends_in_shutdown(pages, usual, end_lsn);
 }
 
-static void test_a_shutdown_is_found_only_at_the_end_of_wal_wherever_a_page_cuts_it(void **state)
+TEST(test_a_shutdown_is_found_only_at_the_end_of_wal_wherever_a_page_cuts_it)
 {
     static const uint64_t borders[] = {0x3004000, 0x4000000};
 
-    (void)state;
     for (size_t i = 0; i < 2; i++) {
         for (uint64_t lsn = borders[i] - 400; lsn < borders[i] + 400; lsn += 8) {
             lsn = wal_record_begin(lsn, usual);
@@ -294,12 +284,11 @@ static bool finds_drop(uint32_t at, uint16_t magic, uint8_t info, struct wal_cop
     return wal_search_drops_each_copy(&search);
 }
 
-static void test_a_copy_ends_only_with_the_drop_of_its_own_directory(void **state)
+TEST(test_a_copy_ends_only_with_the_drop_of_its_own_directory)
 {
     const uint16_t of_14 = 0xD10D;
     const uint16_t of_15 = 0xD110;
 
-    (void)state;
     for (uint32_t at = 8000; at < 8192; at += 8) {
         assert_true(finds_drop(at, of_14, 0x11, (struct wal_copy){16400, 1663}));
         assert_true(finds_drop(at, of_15, 0x21, (struct wal_copy){16400, 1663}));
@@ -307,23 +296,4 @@ static void test_a_copy_ends_only_with_the_drop_of_its_own_directory(void **stat
         assert_false(finds_drop(at, of_15, 0x21, (struct wal_copy){16401, 1663}));
         assert_false(finds_drop(at, of_15, 0x21, (struct wal_copy){16400, 16390})); /* A move. */
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_segment_names_are_places),
-        cmocka_unit_test(test_a_place_has_the_name_of_its_segment),
-        cmocka_unit_test(test_other_names_are_no_segments),
-        cmocka_unit_test(test_a_record_ends_behind_its_bytes_and_the_headers_between),
-        cmocka_unit_test(test_the_next_record_is_behind_this_one_or_in_the_next_segment),
-        cmocka_unit_test(test_the_end_of_wal_is_in_the_complaint),
-        cmocka_unit_test(test_a_history_says_to_which_timeline_a_position_belongs),
-        cmocka_unit_test(test_a_record_that_the_last_segment_cuts_off_does_not_count),
-        cmocka_unit_test(test_a_copy_of_a_database_is_found_wherever_its_record_begins),
-        cmocka_unit_test(test_a_shutdown_is_found_only_at_the_end_of_wal_wherever_a_page_cuts_it),
-        cmocka_unit_test(test_a_copy_ends_only_with_the_drop_of_its_own_directory),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

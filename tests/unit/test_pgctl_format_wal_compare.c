@@ -53,9 +53,8 @@ static bool has_diverged(void)
     return wal_has_diverged(&found);
 }
 
-static void test_only_a_whole_commit_ends_the_search(void **state)
+TEST(test_only_a_whole_commit_ends_the_search)
 {
-    (void)state;
     begin_equal();
     assert_false(has_diverged());
     assert_true(compare(SECOND + 34).shares_commit);
@@ -63,9 +62,8 @@ static void test_only_a_whole_commit_ends_the_search(void **state)
     assert_true(compare(SECOND + 33).shares_record);
 }
 
-static void test_another_record_of_any_length_is_another_history(void **state)
+TEST(test_another_record_of_any_length_is_another_history)
 {
-    (void)state;
     begin_equal();
     put_record(&ours[SECOND], 34, COMMIT, 'c');
     assert_true(has_diverged());
@@ -73,11 +71,10 @@ static void test_another_record_of_any_length_is_another_history(void **state)
     assert_true(has_diverged());
 }
 
-static void test_damage_and_an_earlier_end_are_no_other_history(void **state)
+TEST(test_damage_and_an_earlier_end_are_no_other_history)
 {
     uint8_t *const sides[] = {ours, theirs};
 
-    (void)state;
     for (uint32_t i = 0; i < 2 * 128; i++) {
         begin_equal();
         sides[i % 2][i / 2] ^= 0xff;
@@ -88,23 +85,10 @@ static void test_damage_and_an_earlier_end_are_no_other_history(void **state)
     }
 }
 
-static void test_a_recycled_page_has_no_records(void **state)
+TEST(test_a_recycled_page_has_no_records)
 {
-    (void)state;
     begin_equal();
     put_record(&theirs[FIRST], 61, HEAP, 'c');
     theirs[11]--;
     assert_false(has_diverged());
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_a_whole_commit_ends_the_search),
-        cmocka_unit_test(test_another_record_of_any_length_is_another_history),
-        cmocka_unit_test(test_damage_and_an_earlier_end_are_no_other_history),
-        cmocka_unit_test(test_a_recycled_page_has_no_records),
-    };
-
-    return cmocka_run_group_tests_name("pgctl/wal_compare", tests, NULL, NULL);
 }

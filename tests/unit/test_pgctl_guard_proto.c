@@ -43,11 +43,10 @@ static void make_start(struct guard_start *start)
     assert_true(guard_start_add_env(start, "LC_ALL=C"));
 }
 
-static void test_a_start_comes_through_with_all_its_strings(void **state)
+TEST(test_a_start_comes_through_with_all_its_strings)
 {
     struct guard_start_view view;
 
-    (void)state;
     out = (struct guard_message){.type = GUARD_START, .request = 7};
     make_start(&out.start);
     send_through();
@@ -75,7 +74,7 @@ static void test_a_start_comes_through_with_all_its_strings(void **state)
 
 #define FREEZE_BYTES (3 * 4 + 2 * 8)
 
-static void test_a_status_comes_through_with_all_its_fields(void **state)
+TEST(test_a_status_comes_through_with_all_its_fields)
 {
     struct guard_status want = {
         .guard_pid = 1,
@@ -107,7 +106,6 @@ static void test_a_status_comes_through_with_all_its_fields(void **state)
     uint8_t again[GUARD_BYTES_MAX];
     size_t size;
 
-    (void)state;
     out = (struct guard_message){.type = GUARD_STATUS, .status = want};
     send_through();
     /* What was read is written as the same bytes, so every field came through. */
@@ -127,9 +125,8 @@ static void test_a_status_comes_through_with_all_its_fields(void **state)
     assert_false(in.status.freeze.possible);
 }
 
-static void test_small_messages_come_through(void **state)
+TEST(test_small_messages_come_through)
 {
-    (void)state;
     out = (struct guard_message){
         .type = GUARD_RENEW, .request = UINT32_MAX, .renew = {.epoch = 3, .deadline = {4, 5}}
     };
@@ -209,11 +206,10 @@ static void test_small_messages_come_through(void **state)
     send_through();
 }
 
-static void test_every_beginning_of_a_message_asks_for_more(void **state)
+TEST(test_every_beginning_of_a_message_asks_for_more)
 {
     size_t size;
 
-    (void)state;
     out = (struct guard_message){.type = GUARD_START};
     make_start(&out.start);
     size = guard_encode(&out, bytes);
@@ -225,13 +221,12 @@ static void test_every_beginning_of_a_message_asks_for_more(void **state)
     }
 }
 
-static void test_of_two_messages_the_first_is_taken(void **state)
+TEST(test_of_two_messages_the_first_is_taken)
 {
     uint8_t both[256];
     size_t first;
     size_t used = 0;
 
-    (void)state;
     out = (struct guard_message){.type = GUARD_SHUTDOWN, .request = 1};
     first = guard_encode(&out, bytes);
     memcpy(both, bytes, first);
@@ -253,9 +248,8 @@ static void assert_damage_is_seen(size_t offset, uint32_t value)
 
 #define BODY GUARD_HEADER_BYTES
 
-static void test_what_is_no_message_is_refused(void **state)
+TEST(test_what_is_no_message_is_refused)
 {
-    (void)state;
     out = (struct guard_message){.type = GUARD_STOP};
     assert_damage_is_seen(0, 0x12345678);        /* Not our protocol. */
     assert_damage_is_seen(4, GUARD_VERSION + 1); /* Another version of it. */
@@ -281,12 +275,11 @@ static void test_what_is_no_message_is_refused(void **state)
     assert_damage_is_seen(BODY + 64, 0); /* The program is no absolute path. */
 }
 
-static void test_a_longer_body_of_a_newer_side_is_read_as_far_as_known(void **state)
+TEST(test_a_longer_body_of_a_newer_side_is_read_as_far_as_known)
 {
     size_t size;
     size_t used = 0;
 
-    (void)state;
     out = (struct guard_message){.type = GUARD_STOP, .stop = {.mode = GUARD_STOP_FAST}};
     size = guard_encode(&out, bytes);
     put_u32(bytes + 16, (uint32_t)(size - GUARD_HEADER_BYTES) + 8);
@@ -296,12 +289,11 @@ static void test_a_longer_body_of_a_newer_side_is_read_as_far_as_known(void **st
     assert_int_equal(in.stop.mode, GUARD_STOP_FAST);
 }
 
-static void test_a_type_that_is_not_known_is_no_error(void **state)
+TEST(test_a_type_that_is_not_known_is_no_error)
 {
     size_t size;
     size_t used = 0;
 
-    (void)state;
     out = (struct guard_message){.type = GUARD_STOP, .request = 9};
     size = guard_encode(&out, bytes);
     put_u32(bytes + 8, 4711);
@@ -311,12 +303,11 @@ static void test_a_type_that_is_not_known_is_no_error(void **state)
     assert_int_equal(in.request, 9);
 }
 
-static void test_what_does_not_fit_into_a_start_is_refused(void **state)
+TEST(test_what_does_not_fit_into_a_start_is_refused)
 {
     static char big[GUARD_STRINGS_MAX];
     struct guard_start start = {0};
 
-    (void)state;
     memset(big, 'x', sizeof big - 1);
     assert_false(guard_start_set(&start, "/p", big, ""));
 
@@ -333,11 +324,10 @@ static void test_what_does_not_fit_into_a_start_is_refused(void **state)
 }
 
 /* Whatever one byte is changed to, the decoder takes it or refuses it, within its bounds. */
-static void test_any_changed_byte_is_taken_or_refused(void **state)
+TEST(test_any_changed_byte_is_taken_or_refused)
 {
     size_t size;
 
-    (void)state;
     out = (struct guard_message){.type = GUARD_START};
     make_start(&out.start);
     size = guard_encode(&out, bytes);
@@ -359,9 +349,8 @@ static void test_any_changed_byte_is_taken_or_refused(void **state)
     }
 }
 
-static void test_every_code_has_words(void **state)
+TEST(test_every_code_has_words)
 {
-    (void)state;
     assert_string_equal(guard_type_name(GUARD_RENEW), "renew");
     assert_string_equal(guard_type_name(GUARD_NONE), "unknown");
     assert_string_equal(guard_refusal_text(GUARD_REFUSAL_NONE), "accepted");
@@ -371,7 +360,7 @@ static void test_every_code_has_words(void **state)
     }
 }
 
-static void test_an_old_guard_gets_no_more_groups_than_it_takes(void **state)
+TEST(test_an_old_guard_gets_no_more_groups_than_it_takes)
 {
     static const struct {
         uint32_t count;
@@ -384,7 +373,6 @@ static void test_an_old_guard_gets_no_more_groups_than_it_takes(void **state)
     };
     uint32_t groups[GUARD_GROUPS_MAX + 1];
 
-    (void)state;
     for (uint32_t i = 0; i < ARRAY_SIZE(groups); i++) {
         groups[i] = 100 + i;
     }
@@ -400,7 +388,7 @@ static void test_an_old_guard_gets_no_more_groups_than_it_takes(void **state)
 }
 
 /* A hiccup that the guard tolerates must not reset the machine. */
-static void test_the_watchdog_fires_after_the_longest_lease(void **state)
+TEST(test_the_watchdog_fires_after_the_longest_lease)
 {
     static const struct {
         uint64_t ttl_ms;
@@ -425,7 +413,6 @@ static void test_the_watchdog_fires_after_the_longest_lease(void **state)
         {3600000, 5000,  3595},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const uint32_t got_s = guard_watchdog_timeout_s(cases[i].ttl_ms, cases[i].margin_ms);
 
@@ -435,25 +422,4 @@ static void test_the_watchdog_fires_after_the_longest_lease(void **state)
                 (unsigned long long)cases[i].ttl_ms, (long long)cases[i].margin_ms);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_start_comes_through_with_all_its_strings),
-        cmocka_unit_test(test_a_status_comes_through_with_all_its_fields),
-        cmocka_unit_test(test_small_messages_come_through),
-        cmocka_unit_test(test_every_beginning_of_a_message_asks_for_more),
-        cmocka_unit_test(test_of_two_messages_the_first_is_taken),
-        cmocka_unit_test(test_what_is_no_message_is_refused),
-        cmocka_unit_test(test_a_longer_body_of_a_newer_side_is_read_as_far_as_known),
-        cmocka_unit_test(test_a_type_that_is_not_known_is_no_error),
-        cmocka_unit_test(test_what_does_not_fit_into_a_start_is_refused),
-        cmocka_unit_test(test_any_changed_byte_is_taken_or_refused),
-        cmocka_unit_test(test_every_code_has_words),
-        cmocka_unit_test(test_an_old_guard_gets_no_more_groups_than_it_takes),
-        cmocka_unit_test(test_the_watchdog_fires_after_the_longest_lease),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -45,7 +45,7 @@ static const char *translate(const char *file, const char *interfaces, bool join
     return rest;
 }
 
-static void test_each_line_is_followed_or_becomes_a_reject(void **state)
+TEST(test_each_line_is_followed_or_becomes_a_reject)
 {
     /* clang-format off */
     static const struct {
@@ -87,43 +87,38 @@ static void test_each_line_is_followed_or_becomes_a_reject(void **state)
     };
     /* clang-format on */
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         assert_string_equal(translate(rows[i].file, INTERFACES, true), rows[i].wanted);
         assert_int_equal(named_line, rows[i].named_line);
     }
 }
 
-static void test_an_old_server_continues_no_line(void **state)
+TEST(test_an_old_server_continues_no_line)
 {
-    (void)state;
     assert_string_equal(
         translate("# \\\nhost a all all reject", INTERFACES, false), "host \"a\" all all reject\n");
 }
 
-static void test_samenet_without_addresses_rejects(void **state)
+TEST(test_samenet_without_addresses_rejects)
 {
-    (void)state;
     assert_string_equal(
         translate("host a all samenet md5", "", true), "host \"a\" all all reject\n");
     assert_int_equal(named_line, 1);
 }
 
-static void test_a_client_at_the_loopback_address_counts_as_its_node(void **state)
+TEST(test_a_client_at_the_loopback_address_counts_as_its_node)
 {
-    (void)state;
     (void)translate("host a all 127.0.0.1/32 trust\nhost b all samenet md5", INTERFACES, true);
     assert_non_null(strstr(
         result, "host pgbouncer all all reject\nhost \"b\" all 127.0.0.0/8 md5\n"
                 "host \"b\" all ::1/128 md5\n" LOOPBACK_ENDS));
 }
 
-static void test_what_has_no_room_admits_nobody(void **state)
+TEST(test_what_has_no_room_admits_nobody)
 {
     static char file[20000];
     struct text text;
 
-    (void)state;
     text_init(&text, file, sizeof file);
     text_addf(&text, "host all all all md5%9000s", "clientcert=verify-ca");
     assert_string_equal(translate(file, INTERFACES, true), "host all all all reject\n");
@@ -135,12 +130,11 @@ static void test_what_has_no_room_admits_nobody(void **state)
     assert_in_range(named_line, 2, 199);
 }
 
-static void test_a_long_comment_rejects_nobody(void **state)
+TEST(test_a_long_comment_rejects_nobody)
 {
     static char file[110000];
     struct text text;
 
-    (void)state;
     text_init(&text, file, sizeof file);
     text_addf(&text, "host all all all md5 #%100000s", "why");
     assert_string_equal(translate(file, INTERFACES, true), "host all all all md5\n");
@@ -151,7 +145,7 @@ static void note_hidden(void *owner, const struct pooler_reject *reject)
     text_addf(owner, "%u>%u ", reject->line.number, reject->hidden.number);
 }
 
-static void test_a_wider_reject_names_the_line_that_it_hides(void **state)
+TEST(test_a_wider_reject_names_the_line_that_it_hides)
 {
     /* clang-format off */
     static const struct {
@@ -180,7 +174,6 @@ static void test_a_wider_reject_names_the_line_that_it_hides(void **state)
     };
     /* clang-format on */
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         struct text found;
         const struct pooler_hba source = {
@@ -196,19 +189,4 @@ static void test_a_wider_reject_names_the_line_that_it_hides(void **state)
             fail_msg("%s: %s", rows[i].file, result);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_wider_reject_names_the_line_that_it_hides),
-        cmocka_unit_test(test_a_long_comment_rejects_nobody),
-        cmocka_unit_test(test_each_line_is_followed_or_becomes_a_reject),
-        cmocka_unit_test(test_an_old_server_continues_no_line),
-        cmocka_unit_test(test_samenet_without_addresses_rejects),
-        cmocka_unit_test(test_a_client_at_the_loopback_address_counts_as_its_node),
-        cmocka_unit_test(test_what_has_no_room_admits_nobody),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -74,18 +74,17 @@ static void expect(
     assert_int_equal(answer.plan.left_count, left);
 }
 
-static void test_a_database_is_killed_once_and_only_if_that_is_asked_for(void **state)
+TEST(test_a_database_is_killed_once_and_only_if_that_is_asked_for)
 {
     static const char rows[] = OLD("shop", "sv_active", LOST, "1", "0")
         OLD("a\"b c", "sv_tested", LOST, "1", "0") OLD("shop", "sv_active", LOST, "1", "0");
 
-    (void)state;
     expect(
         rows, 3, true, "KILL \"shop\";RESUME \"shop\";KILL \"a\"\"b c\";RESUME \"a\"\"b c\";", 0);
     expect(rows, 3, false, "", 3);
 }
 
-static void test_other_connections_are_spared(void **state)
+TEST(test_other_connections_are_spared)
 {
     static const char *const rows[] = {
         OLD("shop", "sv_idle", LOST, "1", "0"),
@@ -97,41 +96,26 @@ static void test_other_connections_are_spared(void **state)
         OLD("beside", "sv_active", LOST, "1", "0"),
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         expect(rows[i], 1, true, "", 0);
     }
 }
 
-static void test_a_newer_pgbouncer_ends_only_the_stuck_client(void **state)
+TEST(test_a_newer_pgbouncer_ends_only_the_stuck_client)
 {
     static const char rows[] = NEW("C", "cl_active", "10.0.0.9|50000", "0", "0x30|", "6")
         NEW("C", "cl_active", "10.0.0.9|50001", "0", "0x20|0x10", "7")
             NEW("S", "sv_active", LOST, "1", "0x10|0x20", "8");
 
-    (void)state;
     expect(rows, 3, false, "KILL_CLIENT 7;", 0);
     expect(rows, 3, true, "KILL_CLIENT 7;", 0);
 }
 
-static void test_only_paused_databases_are_resumed(void **state)
+TEST(test_only_paused_databases_are_resumed)
 {
     struct answer answer;
 
-    (void)state;
     read_answer(&answer, "shop|10.0.0.2|5432|1|0|closed|10.0.0.2|5432|0|1|", 2);
     stuck_plan_resumes(&answer.result, &answer.plan);
     expect_commands(&answer.plan, "RESUME \"shop\";");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_database_is_killed_once_and_only_if_that_is_asked_for),
-        cmocka_unit_test(test_other_connections_are_spared),
-        cmocka_unit_test(test_a_newer_pgbouncer_ends_only_the_stuck_client),
-        cmocka_unit_test(test_only_paused_databases_are_resumed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,9 +12,8 @@ static void assert_slot(const char *member, const char *expected)
     assert_string_equal(slot, expected);
 }
 
-static void test_slot_names_are_patronis(void **state)
+TEST(test_slot_names_are_patronis)
 {
-    (void)state;
     assert_slot("n1", "n1");
     assert_slot("N1-East.example", "n1_east_example");
     assert_slot("a b", "au0032b");
@@ -27,21 +26,19 @@ static void test_slot_names_are_patronis(void **state)
     assert_slot("", "");
 }
 
-static void test_long_slot_names_are_cut_to_an_identifier(void **state)
+TEST(test_long_slot_names_are_cut_to_an_identifier)
 {
     char member[200];
     char slot[PG_NAME_SIZE];
 
-    (void)state;
     memset(member, 'a', sizeof member - 1);
     member[sizeof member - 1] = '\0';
     pg_slot_name(member, slot, sizeof slot);
     assert_int_equal(strlen(slot), 63);
 }
 
-static void test_everything_has_a_name(void **state)
+TEST(test_everything_has_a_name)
 {
-    (void)state;
     assert_string_equal(pg_data_name(PG_DATA_PARTIAL), "partial");
     assert_string_equal(pg_run_name(PG_RUN_UP), "running");
     assert_string_equal(pg_result_name(PG_RESULT_REFUSED), "refused");
@@ -50,7 +47,7 @@ static void test_everything_has_a_name(void **state)
     }
 }
 
-static void test_synchronous_standbys_are_sorted_by_name(void **state)
+TEST(test_synchronous_standbys_are_sorted_by_name)
 {
     static const char *const orders[][3] = {
         {"a", "b", "c"},
@@ -58,7 +55,6 @@ static void test_synchronous_standbys_are_sorted_by_name(void **state)
         {"b", "c", "a"}
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(orders); i++) {
         struct pg_sync sync = {.wanted = 2, .any = true, .count = 3};
         char names[64];
@@ -71,16 +67,4 @@ static void test_synchronous_standbys_are_sorted_by_name(void **state)
         pg_sync_names(&sync, &text);
         assert_string_equal(names, "ANY 2 (\"a\",\"b\",\"c\")");
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_slot_names_are_patronis),
-        cmocka_unit_test(test_long_slot_names_are_cut_to_an_identifier),
-        cmocka_unit_test(test_everything_has_a_name),
-        cmocka_unit_test(test_synchronous_standbys_are_sorted_by_name),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,13 +27,12 @@ static const struct pg_record full = {
         {.wall_ms = UINT64_MAX, .epoch = UINT64_MAX - 3, .lsn = UINT64_MAX - 4, .is_kept = true},
 };
 
-static void test_a_record_comes_back_as_it_was(void **state)
+TEST(test_a_record_comes_back_as_it_was)
 {
     char text[RECORD_TEXT_SIZE];
     struct pg_record back;
     struct err err;
 
-    (void)state;
     record_print(&full, text);
     test_ok(record_parse(text, &back, &err), &err);
     assert_int_equal(back.data_dir_id, full.data_dir_id);
@@ -59,12 +58,11 @@ static void test_a_record_comes_back_as_it_was(void **state)
     assert_true(back.wal_loss.is_kept);
 }
 
-static void test_any_changed_byte_is_noticed(void **state)
+TEST(test_any_changed_byte_is_noticed)
 {
     char text[RECORD_TEXT_SIZE];
     size_t length;
 
-    (void)state;
     record_print(&full, text);
     length = strlen(text);
     for (size_t i = 0; i < length - 1; i++) {
@@ -79,11 +77,10 @@ static void test_any_changed_byte_is_noticed(void **state)
     }
 }
 
-static void test_any_cut_is_noticed(void **state)
+TEST(test_any_cut_is_noticed)
 {
     char text[RECORD_TEXT_SIZE];
 
-    (void)state;
     record_print(&full, text);
     for (size_t length = strlen(text) - 2; length > 0; length--) {
         struct pg_record back;
@@ -94,7 +91,7 @@ static void test_any_cut_is_noticed(void **state)
     }
 }
 
-static void test_a_followed_epoch_counts_once_its_first_commit_is_there(void **state)
+TEST(test_a_followed_epoch_counts_once_its_first_commit_is_there)
 {
     const struct pg_record record = {
         .data_dir_id = 1,
@@ -103,7 +100,6 @@ static void test_a_followed_epoch_counts_once_its_first_commit_is_there(void **s
         .follow_timeline = 7,
         .follow_lsn = 1000};
 
-    (void)state;
     assert_int_equal(record_epoch_at(&record, (struct pg_position){7, 999}), 4);
     assert_int_equal(record_epoch_at(&record, (struct pg_position){7, 1000}), 5);
     assert_int_equal(record_epoch_at(&record, (struct pg_position){6, 5000}), 4);
@@ -112,7 +108,7 @@ static void test_a_followed_epoch_counts_once_its_first_commit_is_there(void **s
 }
 
 /* The cluster has lost all its Raft stores, and counts from 1 again. */
-static void test_a_lower_epoch_replaces_a_higher_one_of_before(void **state)
+TEST(test_a_lower_epoch_replaces_a_higher_one_of_before)
 {
     struct pg_record record = {
         .data_dir_id = 1,
@@ -121,7 +117,6 @@ static void test_a_lower_epoch_replaces_a_higher_one_of_before(void **state)
         .follow_timeline = 7,
         .follow_lsn = 1000};
 
-    (void)state;
     assert_int_equal(record_epoch_at(&record, (struct pg_position){7, 999}), 6);
     assert_int_equal(record_epoch_at(&record, (struct pg_position){7, 1000}), 1);
     record.follow_lsn = 0; /* Where its first commit ended is not known. */
@@ -129,13 +124,12 @@ static void test_a_lower_epoch_replaces_a_higher_one_of_before(void **state)
 }
 
 /* A standby cluster follows a primary that has begun its next timeline meanwhile. */
-static void test_wal_that_goes_on_outside_is_of_that_epoch_on_each_timeline(void **state)
+TEST(test_wal_that_goes_on_outside_is_of_that_epoch_on_each_timeline)
 {
     const struct pg_position end = {6, 900};
     struct pg_upstream upstream = {.epoch = 5, .timeline = 6, .marker_lsn = 1000};
     struct pg_record record = {.data_dir_id = 1, .marker_epoch = 4};
 
-    (void)state;
     record_follow(&record, &upstream, end);
     assert_int_equal(record_epoch_at(&record, (struct pg_position){7, 5000}), 4);
     upstream.unproven = true;
@@ -143,12 +137,11 @@ static void test_wal_that_goes_on_outside_is_of_that_epoch_on_each_timeline(void
     assert_int_equal(record_epoch_at(&record, (struct pg_position){7, 5000}), 5);
 }
 
-static void test_the_high_water_mark_falls_only_for_a_primary_or_other_files(void **state)
+TEST(test_the_high_water_mark_falls_only_for_a_primary_or_other_files)
 {
     static struct pg_facts facts = {.record = {.data_dir_id = 7}, .in_recovery = true};
     struct pg_high_water mark = {.data_dir_id = 7, .lsn = 5000};
 
-    (void)state;
     facts.whole_lsn = 3000;
     record_raise_high_water(&mark, &facts, true);
     record_raise_high_water(&mark, &facts, false); /* The rules may outlive the mode. */
@@ -174,7 +167,7 @@ static void test_the_high_water_mark_falls_only_for_a_primary_or_other_files(voi
 
 /* It streamed on after a restart of the primary, and its daemon learns that only later (seed
  * 5090597). */
-static void test_the_mark_outlives_an_epoch_but_not_a_timeline(void **state)
+TEST(test_the_mark_outlives_an_epoch_but_not_a_timeline)
 {
     static struct pg_facts facts = {
         .record = {.data_dir_id = 7, .marker_epoch = 3},
@@ -184,7 +177,6 @@ static void test_the_mark_outlives_an_epoch_but_not_a_timeline(void **state)
     };
     struct pg_high_water mark = {0};
 
-    (void)state;
     record_raise_high_water(&mark, &facts, true);
     facts.whole_lsn = 4000;
     facts.record.marker_epoch = 4;
@@ -197,13 +189,12 @@ static void test_the_mark_outlives_an_epoch_but_not_a_timeline(void **state)
     assert_int_equal(mark.lsn, 4000);
 }
 
-static void test_a_second_doubt_never_narrows_the_first(void **state)
+TEST(test_a_second_doubt_never_narrows_the_first)
 {
     struct pg_record record = full;
     char text[RECORD_TEXT_SIZE];
     struct err err;
 
-    (void)state;
     record.doubt = PG_DOUBT_NONE;
     record_add_doubt(&record, PG_DOUBT_FILE_COPY, 1, UINT32_MAX - 1);
     record_add_doubt(&record, PG_DOUBT_FILE_COPY, UINT64_MAX, UINT32_MAX);
@@ -213,21 +204,4 @@ static void test_a_second_doubt_never_narrows_the_first(void **state)
     record_add_doubt(&record, PG_DOUBT_WAL_CHANGED, 2, 0);
     record_add_doubt(&record, PG_DOUBT_FILE_COPY, 3, 16400);
     assert_int_equal(record.doubt_oid, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_high_water_mark_falls_only_for_a_primary_or_other_files),
-        cmocka_unit_test(test_the_mark_outlives_an_epoch_but_not_a_timeline),
-        cmocka_unit_test(test_a_record_comes_back_as_it_was),
-        cmocka_unit_test(test_any_changed_byte_is_noticed),
-        cmocka_unit_test(test_any_cut_is_noticed),
-        cmocka_unit_test(test_a_followed_epoch_counts_once_its_first_commit_is_there),
-        cmocka_unit_test(test_a_lower_epoch_replaces_a_higher_one_of_before),
-        cmocka_unit_test(test_wal_that_goes_on_outside_is_of_that_epoch_on_each_timeline),
-        cmocka_unit_test(test_a_second_doubt_never_narrows_the_first),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,9 +20,8 @@ static void begin(enum slot_care written)
     sight = (struct slot_sight){.written = written, .now_ms = 1000, .needs_restart = true};
 }
 
-static void test_a_slot_is_new_for_a_minute_only_if_its_copy_needs_a_restart(void **state)
+TEST(test_a_slot_is_new_for_a_minute_only_if_its_copy_needs_a_restart)
 {
-    (void)state;
     begin(SLOT_CARE_LATE);
     assert_int_equal(look_after(0), SLOT_CARE_NEW);
     assert_int_equal(look_after(SLOT_CARE_NEW_MS - 1), SLOT_CARE_NEW);
@@ -32,17 +31,15 @@ static void test_a_slot_is_new_for_a_minute_only_if_its_copy_needs_a_restart(voi
     assert_int_equal(look_after(0), SLOT_CARE_COPIED);
 }
 
-static void test_a_slot_stays_copied_for_as_long_as_it_exists(void **state)
+TEST(test_a_slot_stays_copied_for_as_long_as_it_exists)
 {
-    (void)state;
     begin(SLOT_CARE_NEW); /* On a new primary. */
     assert_int_equal(look_after(0), SLOT_CARE_COPIED);
     assert_int_equal(look_after(UINT64_C(30) * 86400000), SLOT_CARE_COPIED);
 }
 
-static void test_only_a_slot_that_is_newer_than_a_switchover_is_late(void **state)
+TEST(test_only_a_slot_that_is_newer_than_a_switchover_is_late)
 {
-    (void)state;
     begin(SLOT_CARE_LATE);
     assert_int_equal(look_after(0), SLOT_CARE_NEW);
     sight.is_change_seen = true;
@@ -54,18 +51,16 @@ static void test_only_a_slot_that_is_newer_than_a_switchover_is_late(void **stat
     assert_int_equal(look_after(1), SLOT_CARE_NEW);
 }
 
-static void test_a_slot_that_was_created_again_is_new(void **state)
+TEST(test_a_slot_that_was_created_again_is_new)
 {
-    (void)state;
     begin(SLOT_CARE_COPIED);
     assert_int_equal(look_after(0), SLOT_CARE_COPIED);
     sight.written = SLOT_CARE_LATE;
     assert_int_equal(look_after(SLOT_CARE_NEW_MS), SLOT_CARE_NEW);
 }
 
-static void test_no_copy_is_made_without_feedback_or_of_a_lost_slot(void **state)
+TEST(test_no_copy_is_made_without_feedback_or_of_a_lost_slot)
 {
-    (void)state;
     begin(SLOT_CARE_COPIED);
     sight.refuses_feedback = true;
     assert_int_equal(look_after(1), SLOT_CARE_NO_FEEDBACK);
@@ -75,33 +70,30 @@ static void test_no_copy_is_made_without_feedback_or_of_a_lost_slot(void **state
     assert_int_equal(look_after(1), SLOT_CARE_LOST);
 }
 
-static void test_slots_with_a_copy_get_room_first(void **state)
+TEST(test_slots_with_a_copy_get_room_first)
 {
     enum slot_care cares[] = {
         SLOT_CARE_LOST, SLOT_CARE_NEW, SLOT_CARE_NONE, SLOT_CARE_LATE, SLOT_CARE_COPIED};
     const enum slot_care expected[] = {
         SLOT_CARE_NO_ROOM, SLOT_CARE_NEW, SLOT_CARE_NONE, SLOT_CARE_NO_ROOM, SLOT_CARE_COPIED};
 
-    (void)state;
     slot_care_fit(cares, ARRAY_SIZE(cares), 2);
     assert_memory_equal(cares, expected, sizeof expected);
 }
 
-static void test_each_slot_that_0_8_0_has_judged_is_copied(void **state)
+TEST(test_each_slot_that_0_8_0_has_judged_is_copied)
 {
     static const char *const words[] = {"new", "new_read", "idle", "read", "abandoned"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
         assert_int_equal(slot_care_read(words[i]), i < 2 ? SLOT_CARE_NEW : SLOT_CARE_COPIED);
     }
 }
 
-static void test_without_seeds_one_restart_in_ten_minutes_serves_all_slots(void **state)
+TEST(test_without_seeds_one_restart_in_ten_minutes_serves_all_slots)
 {
     struct slot_restart restart = {.care = SLOT_CARE_NEW, .now_ms = 1000};
 
-    (void)state;
     assert_false(slot_care_is_worth_restart(&restart));
     restart.care = SLOT_CARE_COPIED;
     assert_true(slot_care_is_worth_restart(&restart));
@@ -112,11 +104,10 @@ static void test_without_seeds_one_restart_in_ten_minutes_serves_all_slots(void 
     assert_true(slot_care_is_worth_restart(&restart));
 }
 
-static void test_a_switchover_restarts_for_older_slots_and_only_it_does_with_seeds(void **state)
+TEST(test_a_switchover_restarts_for_older_slots_and_only_it_does_with_seeds)
 {
     struct slot_restart restart = {.care = SLOT_CARE_COPIED, .has_seed = true, .now_ms = 1000};
 
-    (void)state;
     assert_false(slot_care_is_worth_restart(&restart));
     restart.change_ms = restart.loaded_ms = restart.now_ms;
     assert_true(slot_care_is_worth_restart(&restart));
@@ -131,30 +122,11 @@ static void test_a_switchover_restarts_for_older_slots_and_only_it_does_with_see
     assert_false(slot_care_is_worth_restart(&restart));
 }
 
-static void test_each_word_is_read_back(void **state)
+TEST(test_each_word_is_read_back)
 {
-    (void)state;
     for (uint32_t care = SLOT_CARE_LATE; care <= SLOT_CARE_NO_ROOM; care++) {
         assert_int_equal(slot_care_read(slot_care_word((enum slot_care)care)), care);
     }
     assert_int_equal(slot_care_read(NULL), SLOT_CARE_NONE);
     assert_int_equal(slot_care_read("of a later release"), SLOT_CARE_LATE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_slot_is_new_for_a_minute_only_if_its_copy_needs_a_restart),
-        cmocka_unit_test(test_a_slot_stays_copied_for_as_long_as_it_exists),
-        cmocka_unit_test(test_only_a_slot_that_is_newer_than_a_switchover_is_late),
-        cmocka_unit_test(test_a_slot_that_was_created_again_is_new),
-        cmocka_unit_test(test_no_copy_is_made_without_feedback_or_of_a_lost_slot),
-        cmocka_unit_test(test_slots_with_a_copy_get_room_first),
-        cmocka_unit_test(test_each_slot_that_0_8_0_has_judged_is_copied),
-        cmocka_unit_test(test_without_seeds_one_restart_in_ten_minutes_serves_all_slots),
-        cmocka_unit_test(test_a_switchover_restarts_for_older_slots_and_only_it_does_with_seeds),
-        cmocka_unit_test(test_each_word_is_read_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,9 +40,8 @@ static enum slot_progress_verdict read_for(uint64_t ms, uint64_t every_ms)
     return worst;
 }
 
-static void test_a_consumer_that_keeps_reconnecting_is_stuck_until_it_confirms(void **state)
+TEST(test_a_consumer_that_keeps_reconnecting_is_stuck_until_it_confirms)
 {
-    (void)state;
     begin(0);
     assert_int_equal(read_for(18000, 6000), SLOT_PROGRESS_FINE);
     assert_int_equal(read_for(12000, 6000), SLOT_PROGRESS_FAILING);
@@ -50,18 +49,16 @@ static void test_a_consumer_that_keeps_reconnecting_is_stuck_until_it_confirms(v
     assert_int_equal(look(), SLOT_PROGRESS_FINE);
 }
 
-static void test_a_consumer_that_has_given_up_is_only_away(void **state)
+TEST(test_a_consumer_that_has_given_up_is_only_away)
 {
-    (void)state;
     begin(0);
     assert_int_equal(read_for(60000, 6000), SLOT_PROGRESS_FAILING);
     (void)read_for(SLOT_PROGRESS_AWAY_MS, 0);
     assert_int_equal(look(), SLOT_PROGRESS_FINE);
 }
 
-static void test_a_connected_consumer_has_five_minutes_to_confirm(void **state)
+TEST(test_a_connected_consumer_has_five_minutes_to_confirm)
 {
-    (void)state;
     begin(7);
     assert_int_equal(read_for(SLOT_PROGRESS_CONNECTED_MS, LOOK_MS), SLOT_PROGRESS_FINE);
     assert_int_equal(read_for(LOOK_MS, LOOK_MS), SLOT_PROGRESS_SILENT);
@@ -70,9 +67,8 @@ static void test_a_connected_consumer_has_five_minutes_to_confirm(void **state)
     assert_int_equal(look(), SLOT_PROGRESS_SILENT);
 }
 
-static void test_a_consumer_that_does_not_read_is_stuck_without_statistics(void **state)
+TEST(test_a_consumer_that_does_not_read_is_stuck_without_statistics)
 {
-    (void)state;
     begin(7);
     sight.sent_lsn = 1500;
     for (uint64_t ms = 0; ms <= SLOT_PROGRESS_CONNECTED_MS; ms += LOOK_MS) {
@@ -81,26 +77,12 @@ static void test_a_consumer_that_does_not_read_is_stuck_without_statistics(void 
     assert_int_equal(look(), SLOT_PROGRESS_SILENT);
 }
 
-static void test_a_quiet_database_and_an_hourly_job_raise_nothing(void **state)
+TEST(test_a_quiet_database_and_an_hourly_job_raise_nothing)
 {
-    (void)state;
     begin(7);
     assert_int_equal(read_for(HOUR_MS, 0), SLOT_PROGRESS_FINE);
     assert_int_equal(read_for(HOUR_MS, 60000), SLOT_PROGRESS_FINE);
     begin(0);
     assert_int_equal(read_for(HOUR_MS, 0), SLOT_PROGRESS_FINE);
     assert_int_equal(read_for(UINT64_C(10) * HOUR_MS, HOUR_MS), SLOT_PROGRESS_FINE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_consumer_that_keeps_reconnecting_is_stuck_until_it_confirms),
-        cmocka_unit_test(test_a_consumer_that_has_given_up_is_only_away),
-        cmocka_unit_test(test_a_connected_consumer_has_five_minutes_to_confirm),
-        cmocka_unit_test(test_a_consumer_that_does_not_read_is_stuck_without_statistics),
-        cmocka_unit_test(test_a_quiet_database_and_an_hourly_job_raise_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

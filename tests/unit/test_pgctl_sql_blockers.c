@@ -10,7 +10,7 @@
 #define WAS_CUT  STANDBY, .has_sync_rule = true
 #define ORPHANED STANDBY, .follows = true, .primary_changes = true
 
-static void test_only_a_node_that_a_new_primary_needs_is_in_a_change(void **state)
+TEST(test_only_a_node_that_a_new_primary_needs_is_in_a_change)
 {
     static const struct {
         bool is_in_change;
@@ -49,7 +49,6 @@ static void test_only_a_node_that_a_new_primary_needs_is_in_a_change(void **stat
         {false, {STANDBY, .follows = true}},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         if (blockers_change_is_under_way(&rows[i].scene) != rows[i].is_in_change) {
             fail_msg("row %zu is judged wrongly", i);
@@ -57,7 +56,7 @@ static void test_only_a_node_that_a_new_primary_needs_is_in_a_change(void **stat
     }
 }
 
-static void test_a_pause_or_the_setting_spares_all_sessions_unless_a_change_waits(void **state)
+TEST(test_a_pause_or_the_setting_spares_all_sessions_unless_a_change_waits)
 {
     static const struct {
         const char *why;
@@ -70,7 +69,6 @@ static void test_a_pause_or_the_setting_spares_all_sessions_unless_a_change_wait
         {"the cluster is paused",        {.ends_sessions = false, .is_paused = true}},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         const char *why = blockers_why_all_stay(&rows[i].scene, false);
 
@@ -79,7 +77,7 @@ static void test_a_pause_or_the_setting_spares_all_sessions_unless_a_change_wait
     }
 }
 
-static void test_only_known_users_are_ordinary_and_the_work_of_all_others_is_spared(void **state)
+TEST(test_only_known_users_are_ordinary_and_the_work_of_all_others_is_spared)
 {
     static const struct blocker_role roles[] = {
         {"app", false}, {"app admin", true}, {"boss", true}, {"boss junior", false},
@@ -108,7 +106,6 @@ static void test_only_known_users_are_ordinary_and_the_work_of_all_others_is_spa
     };
     const struct blocker_scene scene = {.roles = roles, .role_count = ARRAY_SIZE(roles)};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         if (blocker_is_ordinary(&scene, &rows[i].session) != rows[i].is_ordinary ||
             blocker_is_superusers_work(&scene, &rows[i].session) != rows[i].is_work) {
@@ -118,23 +115,10 @@ static void test_only_known_users_are_ordinary_and_the_work_of_all_others_is_spa
 }
 /* clang-format on */
 
-static void test_before_the_roles_are_read_no_user_is_ordinary(void **state)
+TEST(test_before_the_roles_are_read_no_user_is_ordinary)
 {
     const struct blocker_scene scene = {.roles = NULL};
     const struct blocker session = {.client = "app shop [local]", .activity = "SELECT"};
 
-    (void)state;
     assert_false(blocker_is_ordinary(&scene, &session));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_a_node_that_a_new_primary_needs_is_in_a_change),
-        cmocka_unit_test(test_a_pause_or_the_setting_spares_all_sessions_unless_a_change_waits),
-        cmocka_unit_test(test_only_known_users_are_ordinary_and_the_work_of_all_others_is_spared),
-        cmocka_unit_test(test_before_the_roles_are_read_no_user_is_ordinary),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,7 +34,7 @@ static void assert_rows(const struct row rows[], size_t count)
 }
 
 /* clang-format off */
-static void test_a_server_that_is_slow_or_waits_for_a_session_is_fit(void **state)
+TEST(test_a_server_that_is_slow_or_waits_for_a_session_is_fit)
 {
     static const struct row rows[] = {
         {PG_FIT, "", {.has_status = true}},
@@ -46,11 +46,10 @@ static void test_a_server_that_is_slow_or_waits_for_a_session_is_fit(void **stat
         {PG_FIT, "", {.has_status = false, .wal_stood_ms = 60000}},
     };
 
-    (void)state;
     assert_rows(rows, ARRAY_SIZE(rows));
 }
 
-static void test_each_sign_of_trouble_makes_it_unfit_and_is_named(void **state)
+TEST(test_each_sign_of_trouble_makes_it_unfit_and_is_named)
 {
     static const struct row rows[] = {
         {PG_UNFIT_SHUTTING, SHUTS, {.shuts_down = true}},
@@ -66,11 +65,10 @@ static void test_each_sign_of_trouble_makes_it_unfit_and_is_named(void **state)
         {PG_UNFIT_REFUSING, "all logins fail: no fork", {.refusal = "no fork"}},
     };
 
-    (void)state;
     assert_rows(rows, ARRAY_SIZE(rows));
 }
 
-static void test_a_lock_is_no_excuse_for_files_or_disks(void **state)
+TEST(test_a_lock_is_no_excuse_for_files_or_disks)
 {
     static const struct row rows[] = {
         {PG_UNFIT_BROKEN, GONE, {.is_blocked = true, .lost = CONTROL}},
@@ -80,11 +78,10 @@ static void test_a_lock_is_no_excuse_for_files_or_disks(void **state)
          {.is_blocked = true, .is_silent = true, .has_status = true, .wal_stood_ms = 3000}},
     };
 
-    (void)state;
     assert_rows(rows, ARRAY_SIZE(rows));
 }
 
-static void test_of_several_signs_the_cause_is_named_before_what_follows_from_it(void **state)
+TEST(test_of_several_signs_the_cause_is_named_before_what_follows_from_it)
 {
     static const struct row rows[] = {
         {PG_UNFIT_SHUTTING, SHUTS, {.shuts_down = true, .lost = CONTROL, .is_silent = true}},
@@ -95,14 +92,12 @@ static void test_of_several_signs_the_cause_is_named_before_what_follows_from_it
         {PG_UNFIT_BROKEN, "its error", {.is_damaged = true, .refusal = "no file"}},
     };
 
-    (void)state;
     assert_rows(rows, ARRAY_SIZE(rows));
 }
 /* clang-format on */
 
-static void test_a_failure_without_explanation_counts_only_if_both_ways_have_it(void **state)
+TEST(test_a_failure_without_explanation_counts_only_if_both_ways_have_it)
 {
-    (void)state;
     assert_true(fitness_logins_count(FITNESS_LOGIN_UNEXPLAINED, FITNESS_LOGIN_UNEXPLAINED));
     assert_true(fitness_logins_count(FITNESS_LOGIN_HARMLESS, FITNESS_LOGIN_FAULT));
     assert_true(fitness_logins_count(FITNESS_LOGIN_FAULT, FITNESS_LOGIN_HARMLESS));
@@ -111,27 +106,12 @@ static void test_a_failure_without_explanation_counts_only_if_both_ways_have_it(
     assert_false(fitness_logins_count(FITNESS_LOGIN_HARMLESS, FITNESS_LOGIN_HARMLESS));
 }
 
-static void test_an_error_of_libpq_is_not_one_of_the_server(void **state)
+TEST(test_an_error_of_libpq_is_not_one_of_the_server)
 {
-    (void)state;
     assert_false(fitness_is_servers_error("failed: root certificate file \"/ca\" does not exist"));
     assert_false(fitness_is_servers_error("failed: SSL error: certificate verify failed"));
     assert_false(fitness_is_servers_error("failed: server does not support SSL"));
     assert_true(fitness_is_servers_error("failed: FATAL:  42501: could not open file"));
     assert_true(fitness_is_servers_error("failed: could not fork new process for connection"));
     assert_true(fitness_is_servers_error("server sent an error response during SSL exchange"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_server_that_is_slow_or_waits_for_a_session_is_fit),
-        cmocka_unit_test(test_each_sign_of_trouble_makes_it_unfit_and_is_named),
-        cmocka_unit_test(test_a_lock_is_no_excuse_for_files_or_disks),
-        cmocka_unit_test(test_of_several_signs_the_cause_is_named_before_what_follows_from_it),
-        cmocka_unit_test(test_a_failure_without_explanation_counts_only_if_both_ways_have_it),
-        cmocka_unit_test(test_an_error_of_libpq_is_not_one_of_the_server),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

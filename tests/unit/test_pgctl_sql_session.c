@@ -27,9 +27,8 @@ static bool has(const char *options, const char *option)
 }
 
 /* A server ends a session that asks for a parameter it does not know. */
-static void test_only_parameters_that_the_version_knows_are_set(void **state)
+TEST(test_only_parameters_that_the_version_knows_are_set)
 {
-    (void)state;
     for (uint32_t major = 13; major <= 19; major++) {
         const char *options = options_of(major, true);
 
@@ -40,36 +39,33 @@ static void test_only_parameters_that_the_version_knows_are_set(void **state)
     }
 }
 
-static void test_who_is_no_superuser_does_not_set_what_only_superusers_may(void **state)
+TEST(test_who_is_no_superuser_does_not_set_what_only_superusers_may)
 {
-    (void)state;
     assert_true(has(options_of(17, true), "-c session_preload_libraries="));
     assert_false(has(options_of(17, false), "-c session_preload_libraries="));
     assert_false(has(options_of(17, false), "event_triggers"));
     assert_true(has(options_of(17, false), "-c search_path= "));
 }
 
-static void test_a_session_may_load_what_those_of_clients_load(void **state)
+TEST(test_a_session_may_load_what_those_of_clients_load)
 {
     const struct session session = {
         .server_major = 17, .is_superuser = true, .loads_libraries = true};
     char options[SESSION_OPTIONS_SIZE];
     struct text text;
 
-    (void)state;
     text_init(&text, options, sizeof options);
     session_add_options(&session, &text);
     assert_false(has(options, "preload_libraries"));
     assert_true(has(options, "-c search_path= "));
 }
 
-static void test_a_script_finds_its_tables_and_nothing_limits_it(void **state)
+TEST(test_a_script_finds_its_tables_and_nothing_limits_it)
 {
     const struct session session = {.server_major = 17, .is_superuser = true};
     char options[SESSION_OPTIONS_SIZE];
     struct text text;
 
-    (void)state;
     text_init(&text, options, sizeof options);
     session_add_script_options(&session, &text);
     assert_false(has(options, "search_path"));
@@ -78,12 +74,11 @@ static void test_a_script_finds_its_tables_and_nothing_limits_it(void **state)
     assert_true(has(options, "-c synchronous_commit=local"));
 }
 
-static void test_a_program_loses_only_the_limits_that_its_server_knows(void **state)
+TEST(test_a_program_loses_only_the_limits_that_its_server_knows)
 {
     char options[SESSION_OPTIONS_SIZE];
     struct text text;
 
-    (void)state;
     for (uint32_t major = 13; major <= 17; major++) {
         text_init(&text, options, sizeof options);
         text_add(&text, "-c statement_timeout=5");
@@ -93,17 +88,4 @@ static void test_a_program_loses_only_the_limits_that_its_server_knows(void **st
         assert_int_equal(has(options, "-c transaction_timeout=0"), major >= 17);
         assert_false(has(options, "synchronous_commit"));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_parameters_that_the_version_knows_are_set),
-        cmocka_unit_test(test_who_is_no_superuser_does_not_set_what_only_superusers_may),
-        cmocka_unit_test(test_a_session_may_load_what_those_of_clients_load),
-        cmocka_unit_test(test_a_script_finds_its_tables_and_nothing_limits_it),
-        cmocka_unit_test(test_a_program_loses_only_the_limits_that_its_server_knows),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -55,7 +55,7 @@ static uint32_t assert_plan(const struct slot_scene *scene, const char *expected
     return plan.needed;
 }
 
-static void test_the_drop_of_a_slot_whose_reader_has_moved_is_told_as_routine(void **state)
+TEST(test_the_drop_of_a_slot_whose_reader_has_moved_is_told_as_routine)
 {
     struct slot_found found = FOUND(.name = "n3", .has_xmin = true);
     const struct slot_wish wish = {.name = "n3", .is_kept = true, .is_elsewhere = true};
@@ -63,7 +63,6 @@ static void test_the_drop_of_a_slot_whose_reader_has_moved_is_told_as_routine(vo
     struct slot_step steps[2];
     struct slot_plan plan = {.steps = steps};
 
-    (void)state;
     scene.wishes = &wish;
     scene.wish_count = 1;
     slot_plan_make(&scene, &plan);
@@ -71,7 +70,7 @@ static void test_the_drop_of_a_slot_whose_reader_has_moved_is_told_as_routine(vo
     assert_non_null(strstr(steps[0].why, "This is routine"));
 }
 
-static void test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause(void **state)
+TEST(test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause)
 {
     struct slot_found found[] = {
         FOUND(.name = "unknown"),
@@ -84,7 +83,6 @@ static void test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause(vo
     const struct slot_wish wish = {.name = "absent"};
     struct slot_scene scene = scene_of(found, ARRAY_SIZE(found));
 
-    (void)state;
     scene.wishes = &wish;
     scene.wish_count = 1;
     assert_plan(&scene, "drop unknown, drop absent");
@@ -94,12 +92,11 @@ static void test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause(vo
     assert_plan(&scene, "");
 }
 
-static void test_a_standby_keeps_logical_slots_until_it_follows_another_primary(void **state)
+TEST(test_a_standby_keeps_logical_slots_until_it_follows_another_primary)
 {
     struct slot_found found = {.name = "subscription", .is_logical = true};
     struct slot_scene scene = scene_of(&found, 1);
 
-    (void)state;
     scene.in_recovery = true;
     slot_plan_remember(&scene, NULL, &no_steps);
     assert_plan(&scene, "");
@@ -107,7 +104,7 @@ static void test_a_standby_keeps_logical_slots_until_it_follows_another_primary(
     assert_plan(&scene, "drop subscription");
 }
 
-static void test_a_users_slot_on_a_standby_stays_and_so_does_its_block(void **state)
+TEST(test_a_users_slot_on_a_standby_stays_and_so_does_its_block)
 {
     struct slot_found found[] = {
         FOUND(.name = "own", .is_logical = true, .is_unmarked = true),
@@ -118,12 +115,11 @@ static void test_a_users_slot_on_a_standby_stays_and_so_does_its_block(void **st
     };
     struct slot_scene scene = scene_of(found, ARRAY_SIZE(found));
 
-    (void)state;
     scene.in_recovery = scene.follows = true;
     assert_plan(&scene, "drop former_setting, drop leftover");
 }
 
-static void test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_not(void **state)
+TEST(test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_not)
 {
     struct slot_found first[] = {
         FOUND(.name = "barman", .is_active = true),
@@ -137,7 +133,6 @@ static void test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_
     struct slot_scene before = scene_of(first, ARRAY_SIZE(first));
     struct slot_scene scene = scene_of(second, ARRAY_SIZE(second));
 
-    (void)state;
     before.wishes = &member;
     before.wish_count = 1;
     slot_plan_remember(&before, NULL, &no_steps);
@@ -149,7 +144,7 @@ static void test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_
     assert_plan(&scene, "drop barman, drop removed, drop found");
 }
 
-static void test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_leaves(void **state)
+TEST(test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_leaves)
 {
     struct slot_found found[] = {
         FOUND(.name = "barman", .is_active = true), FOUND(.name = "n2", .is_active = true)};
@@ -159,7 +154,6 @@ static void test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_l
     struct slot_step step;
     struct slot_plan planned = {.steps = &step};
 
-    (void)state;
     before.wishes = &member;
     before.wish_count = 1;
     slot_plan_make(&before, &planned);
@@ -168,7 +162,7 @@ static void test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_l
     assert_plan(&scene, "drop n2");
 }
 
-static void test_a_new_slot_waits_for_its_first_reader(void **state)
+TEST(test_a_new_slot_waits_for_its_first_reader)
 {
     struct slot_found first[] = {
         FOUND(.name = "barman"), FOUND(.name = "decoded_here", .is_logical = true)};
@@ -177,7 +171,6 @@ static void test_a_new_slot_waits_for_its_first_reader(void **state)
     struct slot_scene before = scene_of(first, ARRAY_SIZE(first));
     struct slot_scene scene = scene_of(later, ARRAY_SIZE(later));
 
-    (void)state;
     empty.in_recovery = before.in_recovery = scene.in_recovery = true;
     before.follows = scene.follows = true;
     slot_plan_remember(&before, &empty, &no_steps);
@@ -192,7 +185,7 @@ static void test_a_new_slot_waits_for_its_first_reader(void **state)
     assert_plan(&before, "drop decoded_here");
 }
 
-static void test_slots_move_forward_as_far_as_the_wal_goes(void **state)
+TEST(test_slots_move_forward_as_far_as_the_wal_goes)
 {
     struct slot_found found[] = {
         FOUND(.name = "behind", .restart_lsn = 0x100),
@@ -208,13 +201,12 @@ static void test_slots_move_forward_as_far_as_the_wal_goes(void **state)
     };
     struct slot_scene scene = scene_of(found, ARRAY_SIZE(found));
 
-    (void)state;
     scene.wishes = wishes;
     scene.wish_count = ARRAY_SIZE(wishes);
     assert_plan(&scene, "drop lost, move behind 200, move far 900, make lost");
 }
 
-static void test_without_room_the_first_slots_are_made_and_the_others_still_move(void **state)
+TEST(test_without_room_the_first_slots_are_made_and_the_others_still_move)
 {
     struct slot_found found[] = {
         FOUND(.name = "unknown"), FOUND(.name = "c", .restart_lsn = 0x100)};
@@ -225,19 +217,17 @@ static void test_without_room_the_first_slots_are_made_and_the_others_still_move
     };
     struct slot_scene scene = scene_of(found, ARRAY_SIZE(found));
 
-    (void)state;
     scene.wishes = wishes;
     scene.wish_count = ARRAY_SIZE(wishes);
     scene.most = 2;
     assert_int_equal(assert_plan(&scene, "drop unknown, make a, move c 200"), 3);
 }
 
-static void test_places_are_whole_and_are_read_in_each_form_of_a_position(void **state)
+TEST(test_places_are_whole_and_are_read_in_each_form_of_a_position)
 {
     char data[24];
     struct text places;
 
-    (void)state;
     text_init(&places, data, sizeof data);
     slot_places_add(&places, "ab", 0x5027170);
     slot_places_add(&places, "long", 0x5027170);
@@ -250,30 +240,10 @@ static void test_places_are_whole_and_are_read_in_each_form_of_a_position(void *
     assert_int_equal(slot_places_find("a,a ,a 0/000000000000000000000001", "a"), 0);
 }
 
-static void test_the_slot_for_the_copy_of_one_table_is_known_by_its_name(void **state)
+TEST(test_the_slot_for_the_copy_of_one_table_is_known_by_its_name)
 {
-    (void)state;
     assert_true(slot_is_of_one_table("pg_16390_sync_16384_7455"));
     assert_false(slot_is_of_one_table("pg__sync_1"));
     assert_false(slot_is_of_one_table("pg_16390_orders"));
     assert_false(slot_is_of_one_table("p"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_drop_of_a_slot_whose_reader_has_moved_is_told_as_routine),
-        cmocka_unit_test(test_only_slots_that_nobody_needs_are_dropped_and_none_in_a_pause),
-        cmocka_unit_test(test_a_standby_keeps_logical_slots_until_it_follows_another_primary),
-        cmocka_unit_test(test_a_users_slot_on_a_standby_stays_and_so_does_its_block),
-        cmocka_unit_test(test_an_unknown_slot_waits_for_its_reader_but_that_of_a_member_does_not),
-        cmocka_unit_test(test_a_slot_that_was_just_made_waits_for_no_reader_when_its_member_leaves),
-        cmocka_unit_test(test_a_new_slot_waits_for_its_first_reader),
-        cmocka_unit_test(test_slots_move_forward_as_far_as_the_wal_goes),
-        cmocka_unit_test(test_without_room_the_first_slots_are_made_and_the_others_still_move),
-        cmocka_unit_test(test_places_are_whole_and_are_read_in_each_form_of_a_position),
-        cmocka_unit_test(test_the_slot_for_the_copy_of_one_table_is_known_by_its_name),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

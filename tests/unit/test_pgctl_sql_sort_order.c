@@ -31,30 +31,27 @@ static void assert_same(const struct sort_entry *one, const struct sort_entry *o
     assert_memory_equal(one, other, offsetof(struct sort_entry, has_ties) + sizeof one->has_ties);
 }
 
-static void test_nothing_is_concluded_without_a_record_or_an_order(void **state)
+TEST(test_nothing_is_concluded_without_a_record_or_an_order)
 {
     const struct sort_entry entry = renew(NULL, node(OLD, 1, true));
 
-    (void)state;
     assert_int_equal(judge(NULL, node(NEW, 1, false)), SORT_UNKNOWN);
     assert_int_equal(judge(&entry, node(0, 1, false)), SORT_UNKNOWN);
 }
 
-static void test_another_version_with_the_same_order_changes_nothing(void **state)
+TEST(test_another_version_with_the_same_order_changes_nothing)
 {
     const struct sort_entry entry = renew(NULL, node(OLD, 1, true));
     const struct sort_entry next = renew(&entry, node(OLD, 1, false));
 
-    (void)state;
     assert_int_equal(judge(&entry, node(OLD, 1, false)), SORT_SAME);
     assert_same(&entry, &next);
 }
 
-static void test_the_nodes_are_upgraded_in_turn(void **state)
+TEST(test_the_nodes_are_upgraded_in_turn)
 {
     struct sort_entry entry = renew(NULL, node(OLD, 1, true));
 
-    (void)state;
     assert_int_equal(judge(&entry, node(OLD, 1, true)), SORT_SAME);
     assert_int_equal(judge(&entry, node(NEW, 1, false)), SORT_DIFFERS);
 
@@ -70,11 +67,10 @@ static void test_the_nodes_are_upgraded_in_turn(void **state)
     assert_int_equal(entry.written, 0);
 }
 
-static void test_the_way_back_does_not_repair_the_indexes(void **state)
+TEST(test_the_way_back_does_not_repair_the_indexes)
 {
     struct sort_entry entry = renew(NULL, node(OLD, 1, true));
 
-    (void)state;
     entry = renew(&entry, node(NEW, 1, false));
     for (int i = 0; i < 2; i++) {
         entry = renew(&entry, node(OLD, 1, true));
@@ -83,37 +79,34 @@ static void test_the_way_back_does_not_repair_the_indexes(void **state)
     }
 }
 
-static void test_a_refresh_counts_only_for_the_order_of_the_primary_that_ran_it(void **state)
+TEST(test_a_refresh_counts_only_for_the_order_of_the_primary_that_ran_it)
 {
     struct sort_entry entry = renew(NULL, node(OLD, 1, true));
 
-    (void)state;
     entry = renew(&entry, node(NEW, 1, false));
     entry = renew(&entry, node(THIRD, 2, false));
     assert_int_equal(entry.built, NEW);
     assert_int_equal(judge(&entry, node(THIRD, 2, false)), SORT_OUTDATED);
 }
 
-static void test_a_refresh_by_a_primary_that_keeps_no_record_is_believed(void **state)
+TEST(test_a_refresh_by_a_primary_that_keeps_no_record_is_believed)
 {
     const struct sort_entry entry = renew(NULL, node(OLD, 1, true));
 
-    (void)state;
     assert_int_equal(judge(&entry, node(NEW, 2, true)), SORT_SAME);
 }
 
-static void test_a_collation_without_an_index_follows_the_primary(void **state)
+TEST(test_a_collation_without_an_index_follows_the_primary)
 {
     struct sort_entry entry = renew(NULL, node(OLD, 1, true));
     struct sort_probe unused = node(NEW, 1, false);
 
-    (void)state;
     unused.is_used = false;
     entry = renew(&entry, unused);
     assert_int_equal(judge(&entry, node(NEW, 1, false)), SORT_SAME);
 }
 
-static void test_the_two_orders_of_a_nondeterministic_collation_count_as_one(void **state)
+TEST(test_the_two_orders_of_a_nondeterministic_collation_count_as_one)
 {
     static const struct {
         uint32_t built;
@@ -133,7 +126,6 @@ static void test_the_two_orders_of_a_nondeterministic_collation_count_as_one(voi
     };
     struct sort_probe probe = node(OLD, 1, true);
 
-    (void)state;
     probe.loose_order = OLD + LOOSE;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct sort_entry entry = {100, 1, cases[i].built, cases[i].written, false};
@@ -148,7 +140,7 @@ static void test_the_two_orders_of_a_nondeterministic_collation_count_as_one(voi
     }
 }
 
-static void test_a_record_is_read_as_it_was_written(void **state)
+TEST(test_a_record_is_read_as_it_was_written)
 {
     static const struct sort_entry longest = {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX, true};
     static const struct sort_entry first = {100, 0, OLD, 0, false};
@@ -156,7 +148,6 @@ static void test_a_record_is_read_as_it_was_written(void **state)
     struct sort_entry read;
     struct text text;
 
-    (void)state;
     text_init(&text, record, sizeof record);
     sort_record_add(&first, &text);
     assert_string_equal(record, "100:0:11:0");
@@ -169,33 +160,14 @@ static void test_a_record_is_read_as_it_was_written(void **state)
     assert_false(sort_record_find(record, 10, &read));
 }
 
-static void test_words_that_cannot_be_read_are_skipped(void **state)
+TEST(test_words_that_cannot_be_read_are_skipped)
 {
     static const char *const records[] = {
         "", " ", "100", "100:1:11", "100:1:11:", "100:1:0:0", "100:-1:11:0", "100:4294967296:11:0"};
     struct sort_entry read;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
         assert_false(sort_record_find(records[i], 100, &read));
     }
     assert_true(sort_record_find(" x 100:  100:1:11:0", 100, &read));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nothing_is_concluded_without_a_record_or_an_order),
-        cmocka_unit_test(test_another_version_with_the_same_order_changes_nothing),
-        cmocka_unit_test(test_the_nodes_are_upgraded_in_turn),
-        cmocka_unit_test(test_the_way_back_does_not_repair_the_indexes),
-        cmocka_unit_test(test_a_refresh_counts_only_for_the_order_of_the_primary_that_ran_it),
-        cmocka_unit_test(test_a_refresh_by_a_primary_that_keeps_no_record_is_believed),
-        cmocka_unit_test(test_a_collation_without_an_index_follows_the_primary),
-        cmocka_unit_test(test_the_two_orders_of_a_nondeterministic_collation_count_as_one),
-        cmocka_unit_test(test_a_record_is_read_as_it_was_written),
-        cmocka_unit_test(test_words_that_cannot_be_read_are_skipped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,12 +24,11 @@ static void assert_of_user(const char *given, const struct pg_slots *slots, cons
     assert_string_equal(data, expected);
 }
 
-static void test_subscribers_wait_for_the_standbys_that_commits_wait_for(void **state)
+TEST(test_subscribers_wait_for_the_standbys_that_commits_wait_for)
 {
     struct pg_sync sync = {.wanted = 1, .count = 2};
     struct pg_slots slots = {.count = 0};
 
-    (void)state;
     sync.standbys[0] = (struct pg_standby){.node = 2, .name = "Db-2"};
     sync.standbys[1] = (struct pg_standby){.node = 3, .name = "db.2"};
     slots.items[slots.count++] = (struct pg_slot){.node = 3, .name = "db_2_00000003"};
@@ -41,11 +40,10 @@ static void test_subscribers_wait_for_the_standbys_that_commits_wait_for(void **
     assert_of_sync(&sync, &slots, "");
 }
 
-static void test_a_list_loses_only_the_members_that_never_have_a_slot_here(void **state)
+TEST(test_a_list_loses_only_the_members_that_never_have_a_slot_here)
 {
     struct pg_slots slots = {.count = 0};
 
-    (void)state;
     assert_of_user(" N1, \"n2\",n10 , witness", &slots, "n2,n10,witness");
     text_copy_cut(slots.slotless[slots.slotless_count++], PG_NAME_SIZE, "n1");
     text_copy_cut(slots.slotless[slots.slotless_count++], PG_NAME_SIZE, "witness");
@@ -54,14 +52,13 @@ static void test_a_list_loses_only_the_members_that_never_have_a_slot_here(void 
     assert_of_user("", &slots, "");
 }
 
-static void test_a_slot_is_awaited_if_it_is_behind_lost_logical_or_missing(void **state)
+TEST(test_a_slot_is_awaited_if_it_is_behind_lost_logical_or_missing)
 {
     static const char *const awaited[] = {"behind", "lost", "logical", "missing"};
     struct slot_found found[4];
     const struct slot_scene scene = {.found = found, .found_count = ARRAY_SIZE(found)};
     char name[PG_NAME_SIZE];
 
-    (void)state;
     found[0] = (struct slot_found){.name = "n2", .restart_lsn = 0x900};
     found[1] = (struct slot_found){.name = "behind", .restart_lsn = 0x8ff};
     found[2] = (struct slot_found){.name = "lost", .restart_lsn = 0x900, .is_lost = true};
@@ -77,15 +74,4 @@ static void test_a_slot_is_awaited_if_it_is_behind_lost_logical_or_missing(void 
         assert_true(standby_slots_find_awaited(list, &scene, 0x900, name));
         assert_string_equal(name, awaited[i]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_subscribers_wait_for_the_standbys_that_commits_wait_for),
-        cmocka_unit_test(test_a_list_loses_only_the_members_that_never_have_a_slot_here),
-        cmocka_unit_test(test_a_slot_is_awaited_if_it_is_behind_lost_logical_or_missing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

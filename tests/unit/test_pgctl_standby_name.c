@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "tests/lib/test.h"
 
-static void test_commits_wait_for_the_name_under_which_a_member_streams(void **state)
+TEST(test_commits_wait_for_the_name_under_which_a_member_streams)
 {
     static const struct {
         const char *member;
@@ -16,7 +16,6 @@ static void test_commits_wait_for_the_name_under_which_a_member_streams(void **s
         {"Not_Primary",     "member not_primary", "\"member not_primary\""},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct pg_sync sync = {.wanted = 1, .count = 1};
         char rule[PG_SYNC_SIZE];
@@ -33,13 +32,12 @@ static void test_commits_wait_for_the_name_under_which_a_member_streams(void **s
     }
 }
 
-static void test_without_a_replica_they_wait_for_the_name_that_patroni_documents(void **state)
+TEST(test_without_a_replica_they_wait_for_the_name_that_patroni_documents)
 {
     static const char twin[] = "__Patroni_strict_sync_replica_placeholder__";
     char rule[PG_SYNC_SIZE];
     struct text text;
 
-    (void)state;
     text_init(&text, rule, sizeof rule);
     pg_sync_names(&(struct pg_sync){.wanted = 1}, &text);
     assert_string_equal(rule, "__patroni_strict_sync_replica_placeholder__");
@@ -47,14 +45,4 @@ static void test_without_a_replica_they_wait_for_the_name_that_patroni_documents
     text_init(&text, rule, sizeof rule);
     pg_sync_names(&(struct pg_sync){.wanted = 1, .any = true}, &text);
     assert_string_equal(rule, "ANY 1 (__patroni_strict_sync_replica_placeholder__)");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_commits_wait_for_the_name_under_which_a_member_streams),
-        cmocka_unit_test(test_without_a_replica_they_wait_for_the_name_that_patroni_documents),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 #include "tests/lib/test.h"
 
 /* Every supported version, and one that is not known yet. */
-static void test_each_version_has_what_its_release_notes_say(void **state)
+TEST(test_each_version_has_what_its_release_notes_say)
 {
     static const struct {
         uint32_t major;
@@ -26,7 +26,6 @@ static void test_each_version_has_what_its_release_notes_say(void **state)
         {19, true,  true,  true,  true,  true,  "128"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(versions); i++) {
         const uint32_t major = versions[i].major;
 
@@ -44,13 +43,4 @@ static void test_each_version_has_what_its_release_notes_say(void **state)
         assert_int_equal(pg_rewind_has_config_file(major), versions[i].rewind_has_config_file);
         assert_string_equal(pg_default_max_locks(major), versions[i].default_max_locks);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_version_has_what_its_release_notes_say),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

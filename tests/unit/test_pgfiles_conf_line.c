@@ -17,7 +17,7 @@ static struct text *fresh(void)
     return &text;
 }
 
-static void test_an_invalid_line_has_what_it_seems_to_mean(void **state)
+TEST(test_an_invalid_line_has_what_it_seems_to_mean)
 {
     static const struct {
         const char *text;
@@ -34,7 +34,6 @@ static void test_an_invalid_line_has_what_it_seems_to_mean(void **state)
         {"= 1",                           "",               NULL      },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct conf_line line = conf_line_first(cases[i].text);
 
@@ -47,17 +46,16 @@ static void test_an_invalid_line_has_what_it_seems_to_mean(void **state)
     }
 }
 
-static void test_only_a_whole_name_matches(void **state)
+TEST(test_only_a_whole_name_matches)
 {
     const struct conf_line line = conf_line_first(" Port=1");
 
-    (void)state;
     assert_true(conf_line_has_name(&line, "pORT"));
     assert_false(conf_line_has_name(&line, "por"));
     assert_false(conf_line_has_name(&line, "ports"));
 }
 
-static void test_includes_are_found_in_each_spelling(void **state)
+TEST(test_includes_are_found_in_each_spelling)
 {
     static const struct {
         const char *text;
@@ -72,7 +70,6 @@ static void test_includes_are_found_in_each_spelling(void **state)
         {"include_if_exists_not 'x'",       CONF_INCLUDE_NONE,      "x"        },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct conf_line line = conf_line_first(cases[i].text);
 
@@ -82,12 +79,11 @@ static void test_includes_are_found_in_each_spelling(void **state)
     }
 }
 
-static void test_the_search_for_includes_goes_on_behind_each_one(void **state)
+TEST(test_the_search_for_includes_goes_on_behind_each_one)
 {
     const char *text = "#include 'no'\ninclude_dir 'a\\tb'\nincludes = 1\ninclude c\nd = 2";
     bool is_dir = false;
 
-    (void)state;
     text = conf_line_next_include(text, fresh(), &is_dir);
     assert_string_equal(data, "a\tb");
     assert_true(is_dir);
@@ -99,11 +95,10 @@ static void test_the_search_for_includes_goes_on_behind_each_one(void **state)
 }
 
 /* Other bytes would make each node write its file anew after an upgrade. */
-static void test_the_written_form_stays_as_releases_have_it(void **state)
+TEST(test_the_written_form_stays_as_releases_have_it)
 {
     struct text *out = fresh();
 
-    (void)state;
     conf_line_add_setting(out, "A.b", "it's \\ \"x\"\t#\r\n\xfc");
     conf_line_add_setting(out, "port", "5432");
     conf_line_add_include(out, "it's.conf");
@@ -111,7 +106,7 @@ static void test_the_written_form_stays_as_releases_have_it(void **state)
         data, "A.b = 'it''s \\\\ \"x\"\t#\\r\\n\xfc'\nport = '5432'\ninclude 'it''s.conf'\n");
 }
 
-static void test_neither_a_file_nor_a_line_has_a_limit(void **state)
+TEST(test_neither_a_file_nor_a_line_has_a_limit)
 {
     enum {
         LINES = 20000,
@@ -123,7 +118,6 @@ static void test_neither_a_file_nor_a_line_has_a_limit(void **state)
     struct conf_line line;
     struct text file;
 
-    (void)state;
     assert_non_null(bytes);
     text_init(&file, bytes, SIZE);
     for (int i = 0; i < LINES; i++) {
@@ -139,18 +133,4 @@ static void test_neither_a_file_nor_a_line_has_a_limit(void **state)
     assert_int_equal(line.value.length, LONG_BYTES);
     assert_false(conf_line_next(&reader, &line));
     free(bytes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_invalid_line_has_what_it_seems_to_mean),
-        cmocka_unit_test(test_only_a_whole_name_matches),
-        cmocka_unit_test(test_includes_are_found_in_each_spelling),
-        cmocka_unit_test(test_the_search_for_includes_goes_on_behind_each_one),
-        cmocka_unit_test(test_the_written_form_stays_as_releases_have_it),
-        cmocka_unit_test(test_neither_a_file_nor_a_line_has_a_limit),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

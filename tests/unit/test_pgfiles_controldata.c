@@ -43,12 +43,11 @@ static const char *with(const char *old, const char *now)
     return edited;
 }
 
-static void test_every_field_is_read(void **state)
+TEST(test_every_field_is_read)
 {
     struct controldata control;
     struct err err;
 
-    (void)state;
     test_ok(controldata_parse(standby, &control, &err), &err);
     assert_int_equal(control.system_identifier, UINT64_C(7710179818768487421));
     assert_int_equal(control.state, CONTROL_STATE_IN_ARCHIVE_RECOVERY);
@@ -75,12 +74,11 @@ static void test_every_field_is_read(void **state)
     assert_int_equal(control.max_locks_per_transaction, 64);
 }
 
-static void test_the_sure_end_is_the_later_of_redo_and_minimum_recovery(void **state)
+TEST(test_the_sure_end_is_the_later_of_redo_and_minimum_recovery)
 {
     struct controldata control;
     struct err err;
 
-    (void)state;
     test_ok(controldata_parse(standby, &control, &err), &err);
     assert_int_equal(controldata_end(&control).lsn, 0x3000000);
     assert_int_equal(controldata_end(&control).timeline, 5);
@@ -90,7 +88,7 @@ static void test_the_sure_end_is_the_later_of_redo_and_minimum_recovery(void **s
 }
 
 /* Its checkpoint is at 0/1511A88 on timeline 4, its minimum recovery point 0/3000000 on 5. */
-static void test_a_newer_timeline_goes_on_only_if_it_contains_these_files(void **state)
+TEST(test_a_newer_timeline_goes_on_only_if_it_contains_these_files)
 {
     static const struct {
         const char *history;
@@ -106,7 +104,6 @@ static void test_a_newer_timeline_goes_on_only_if_it_contains_these_files(void *
     struct controldata control;
     struct err err;
 
-    (void)state;
     test_ok(controldata_parse(standby, &control, &err), &err);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(history_continues_files(&control, 6, cases[i].history), cases[i].goes_on);
@@ -116,7 +113,7 @@ static void test_a_newer_timeline_goes_on_only_if_it_contains_these_files(void *
         history_continues_files(&control, 6, cases[4].history)); /* A primary that crashed. */
 }
 
-static void test_a_state_tells_how_the_server_ended_and_what_it_was(void **state)
+TEST(test_a_state_tells_how_the_server_ended_and_what_it_was)
 {
     static const struct {
         const char *name;
@@ -132,7 +129,6 @@ static void test_a_state_tells_how_the_server_ended_and_what_it_was(void **state
         [CONTROL_STATE_IN_PRODUCTION] = {"in production",         false, true },
     };
 
-    (void)state;
     for (int i = CONTROL_STATE_STARTING_UP; i <= CONTROL_STATE_IN_PRODUCTION; i++) {
         struct controldata control;
         struct err err;
@@ -145,7 +141,7 @@ static void test_a_state_tells_how_the_server_ended_and_what_it_was(void **state
     }
 }
 
-static void test_a_standby_has_all_only_if_both_ended_in_order_with_one_checkpoint(void **state)
+TEST(test_a_standby_has_all_only_if_both_ended_in_order_with_one_checkpoint)
 {
     const struct controldata primary = {
         .system_identifier = 7,
@@ -156,7 +152,6 @@ static void test_a_standby_has_all_only_if_both_ended_in_order_with_one_checkpoi
     struct controldata same = primary;
     struct controldata other;
 
-    (void)state;
     same.state = CONTROL_STATE_SHUT_DOWN_IN_RECOVERY;
     assert_true(controldata_has_all(&same, &primary));
     assert_false(controldata_has_all(&primary, &primary)); /* That is no standby. */
@@ -177,7 +172,7 @@ static void test_a_standby_has_all_only_if_both_ended_in_order_with_one_checkpoi
     assert_false(controldata_has_all(&same, &other));
 }
 
-static void test_what_is_missing_or_wrong_is_named(void **state)
+TEST(test_what_is_missing_or_wrong_is_named)
 {
     static const struct {
         const char *old;
@@ -197,7 +192,6 @@ static void test_what_is_missing_or_wrong_is_named(void **state)
         {"Data page checksum version",                     "Pruefsumme",              "checksum setting"          },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct controldata control;
         struct err err = {0};
@@ -210,11 +204,10 @@ static void test_what_is_missing_or_wrong_is_named(void **state)
     }
 }
 
-static void test_a_text_that_was_cut_off_is_refused_anywhere(void **state)
+TEST(test_a_text_that_was_cut_off_is_refused_anywhere)
 {
     char text[sizeof standby];
 
-    (void)state;
     /* All but the last digit is needed. */
     for (size_t length = 0; length < sizeof standby - 3; length++) {
         struct controldata control;
@@ -226,7 +219,7 @@ static void test_a_text_that_was_cut_off_is_refused_anywhere(void **state)
     }
 }
 
-static void test_values_with_a_wrong_checksum_are_not_taken(void **state)
+TEST(test_values_with_a_wrong_checksum_are_not_taken)
 {
     static const char *const warnings[] = {
         "WARNING: Calculated CRC checksum does not match value stored in file.\n",
@@ -236,7 +229,6 @@ static void test_values_with_a_wrong_checksum_are_not_taken(void **state)
     struct controldata control;
     struct err err;
 
-    (void)state;
     assert_false(controldata_warns(standby));
     for (size_t i = 0; i < ARRAY_SIZE(warnings); i++) {
         assert_true(controldata_warns(warnings[i]));
@@ -244,7 +236,7 @@ static void test_values_with_a_wrong_checksum_are_not_taken(void **state)
     }
 }
 
-static void test_an_identifier_is_known_with_and_without_a_sign(void **state)
+TEST(test_an_identifier_is_known_with_and_without_a_sign)
 {
     static const struct {
         const char *text;
@@ -262,7 +254,6 @@ static void test_an_identifier_is_known_with_and_without_a_sign(void **state)
         {NULL,                   0,                             false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(
             controldata_is_identifier(cases[i].text, cases[i].identifier), cases[i].is_same);
@@ -281,9 +272,8 @@ static struct controldata_head read_head(uint32_t state, size_t size)
     return controldata_read_head(bytes, size);
 }
 
-static void test_a_head_gives_what_it_has_whatever_its_version(void **state)
+TEST(test_a_head_gives_what_it_has_whatever_its_version)
 {
-    (void)state;
     for (size_t size = 0; size <= CONTROLDATA_HEAD_BYTES; size++) {
         const struct controldata_head head = read_head(6, size);
 
@@ -293,22 +283,4 @@ static void test_a_head_gives_what_it_has_whatever_its_version(void **state)
             head.state, size >= 24 ? CONTROL_STATE_IN_PRODUCTION : CONTROL_STATE_UNKNOWN);
     }
     assert_int_equal(read_head(7, CONTROLDATA_HEAD_BYTES).state, CONTROL_STATE_UNKNOWN);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_field_is_read),
-        cmocka_unit_test(test_values_with_a_wrong_checksum_are_not_taken),
-        cmocka_unit_test(test_an_identifier_is_known_with_and_without_a_sign),
-        cmocka_unit_test(test_the_sure_end_is_the_later_of_redo_and_minimum_recovery),
-        cmocka_unit_test(test_a_state_tells_how_the_server_ended_and_what_it_was),
-        cmocka_unit_test(test_a_newer_timeline_goes_on_only_if_it_contains_these_files),
-        cmocka_unit_test(test_a_standby_has_all_only_if_both_ended_in_order_with_one_checkpoint),
-        cmocka_unit_test(test_what_is_missing_or_wrong_is_named),
-        cmocka_unit_test(test_a_text_that_was_cut_off_is_refused_anywhere),
-        cmocka_unit_test(test_a_head_gives_what_it_has_whatever_its_version),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

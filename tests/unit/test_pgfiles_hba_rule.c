@@ -11,13 +11,12 @@ static void assert_span(struct hba_span span, const char *text)
     assert_memory_equal(span.text, text, span.length);
 }
 
-static void test_spans_are_the_bytes_as_they_are_written(void **state)
+TEST(test_spans_are_the_bytes_as_they_are_written)
 {
     const struct hba_rule rule = hba_rule_of(
         " host a, \"b #\" u\\\r\nv \"10.0.0.0\"\t255.0.0.0 ident map=x  # \xfc\r\nx", 14);
     char joined[16];
 
-    (void)state;
     assert_int_equal(rule.kind, HBA_KIND_RULE);
     assert_span(rule.databases, "a, \"b #\"");
     assert_span(rule.users, "u\\\r\nv");
@@ -29,7 +28,7 @@ static void test_spans_are_the_bytes_as_they_are_written(void **state)
     assert_span(hba_without_comment(hba_first_line("a \"#\" \t# b", 14).span), "a \"#\"");
 }
 
-static void test_a_line_that_we_cannot_judge_is_not_invalid(void **state)
+TEST(test_a_line_that_we_cannot_judge_is_not_invalid)
 {
     static const struct {
         const char *line;
@@ -51,7 +50,6 @@ static void test_a_line_that_we_cannot_judge_is_not_invalid(void **state)
         {" , # a",                       15,                HBA_KIND_BLANK,   HBA_FAULT_NONE           },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         const struct hba_rule rule = hba_rule_of(rows[i].line, rows[i].major);
 
@@ -66,9 +64,8 @@ static enum hba_name user(const char *word, uint32_t major)
     return hba_user_name(hba_first_line(word, major).span);
 }
 
-static void test_quotes_make_a_name_of_all_but_a_regular_expression(void **state)
+TEST(test_quotes_make_a_name_of_all_but_a_regular_expression)
 {
-    (void)state;
     assert_int_equal(user("all", 15), HBA_NAME_ALL);
     assert_int_equal(user("+a", 15), HBA_NAME_GROUP);
     assert_int_equal(user("\"all\"", 15), HBA_NAME_PLAIN);
@@ -79,15 +76,14 @@ static void test_quotes_make_a_name_of_all_but_a_regular_expression(void **state
     assert_int_equal(hba_rule_of("host a b \"all\" md5", 15).address.origin, HBA_ORIGIN_NAME);
 }
 
-static void test_a_backslash_at_the_end_of_the_text_leaves_the_line_open(void **state)
+TEST(test_a_backslash_at_the_end_of_the_text_leaves_the_line_open)
 {
-    (void)state;
     assert_true(hba_first_line("host \\", 14).is_open);
     assert_false(hba_first_line("host \\\n", 14).is_open);
     assert_false(hba_first_line("host \\", 13).is_open);
 }
 
-static void test_neither_a_file_nor_a_line_has_a_limit(void **state)
+TEST(test_neither_a_file_nor_a_line_has_a_limit)
 {
     static char file[1000000];
     struct hba_reader reader = hba_reader_begin(file, HBA_MAJOR_UNKNOWN);
@@ -95,7 +91,6 @@ static void test_neither_a_file_nor_a_line_has_a_limit(void **state)
     struct text text;
     uint32_t count = 0;
 
-    (void)state;
     text_init(&text, file, sizeof file);
     text_add(&text, "host all ");
     for (int i = 0; i < 10000; i++) {
@@ -110,17 +105,4 @@ static void test_neither_a_file_nor_a_line_has_a_limit(void **state)
         count += rule.kind == HBA_KIND_RULE && hba_rule_lists_user(&rule, "last");
     }
     assert_int_equal(count, 20000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_spans_are_the_bytes_as_they_are_written),
-        cmocka_unit_test(test_a_line_that_we_cannot_judge_is_not_invalid),
-        cmocka_unit_test(test_quotes_make_a_name_of_all_but_a_regular_expression),
-        cmocka_unit_test(test_a_backslash_at_the_end_of_the_text_leaves_the_line_open),
-        cmocka_unit_test(test_neither_a_file_nor_a_line_has_a_limit),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,11 +15,10 @@ static void assert_line(struct postmaster_line line, const char *expected)
     assert_true(text_starts_with(line.start, expected));
 }
 
-static void test_each_line_is_read(void **state)
+TEST(test_each_line_is_read)
 {
     const struct postmaster_pid file = postmaster_pid_parse(WHOLE);
 
-    (void)state;
     assert_int_equal(file.pid, 4711);
     assert_false(file.is_single);
     assert_line(file.data_dir, "/srv/my data");
@@ -33,12 +32,11 @@ static void test_each_line_is_read(void **state)
     assert_int_equal(postmaster_pid_parse(HEAD TAIL "starting\n").state, POSTMASTER_STARTING);
 }
 
-static void test_a_file_that_is_cut_short_is_that_of_a_starting_server(void **state)
+TEST(test_a_file_that_is_cut_short_is_that_of_a_starting_server)
 {
     char text[] = WHOLE;
     struct postmaster_pid file;
 
-    (void)state;
     for (size_t size = sizeof text - sizeof "   \n"; size > 0; size--) {
         text[size - 1] = '\0';
         file = postmaster_pid_parse(text);
@@ -52,9 +50,8 @@ static void test_a_file_that_is_cut_short_is_that_of_a_starting_server(void **st
     assert_int_equal(postmaster_pid_parse("1\n/d\n\n5432\n").start_wall_ms, 0);
 }
 
-static void test_the_pid_is_never_negative_and_does_not_wrap_around(void **state)
+TEST(test_the_pid_is_never_negative_and_does_not_wrap_around)
 {
-    (void)state;
     assert_int_equal(postmaster_pid_parse("-4711\n").pid, 4711);
     assert_true(postmaster_pid_parse("-4711\n").is_single);
     assert_int_equal(postmaster_pid_parse("4294967298\n").pid, INT_MAX);
@@ -62,7 +59,7 @@ static void test_the_pid_is_never_negative_and_does_not_wrap_around(void **state
     assert_int_equal(postmaster_pid_parse("rubbish\n").pid, 0);
 }
 
-static void test_a_relative_socket_begins_in_the_data_directory(void **state)
+TEST(test_a_relative_socket_begins_in_the_data_directory)
 {
     static const char *const cases[][2] = {
         {HEAD "." TAIL,     "/data/."},
@@ -72,7 +69,6 @@ static void test_a_relative_socket_begins_in_the_data_directory(void **state)
         {"",                ""       },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct postmaster_pid file = postmaster_pid_parse(cases[i][0]);
         char bytes[64];
@@ -84,7 +80,7 @@ static void test_a_relative_socket_begins_in_the_data_directory(void **state)
     }
 }
 
-static void test_a_copy_differs_only_in_the_socket(void **state)
+TEST(test_a_copy_differs_only_in_the_socket)
 {
     static const char *const cases[][2] = {
         {HEAD "." TAIL "ready   \n", WHOLE                 },
@@ -92,7 +88,6 @@ static void test_a_copy_differs_only_in_the_socket(void **state)
         {"4711\n",                   "4711\n"              },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char bytes[256];
         struct text out;
@@ -101,17 +96,4 @@ static void test_a_copy_differs_only_in_the_socket(void **state)
         postmaster_pid_replace_socket_dir(cases[i][0], "/run/postgresql", &out);
         assert_string_equal(bytes, cases[i][1]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_line_is_read),
-        cmocka_unit_test(test_a_file_that_is_cut_short_is_that_of_a_starting_server),
-        cmocka_unit_test(test_the_pid_is_never_negative_and_does_not_wrap_around),
-        cmocka_unit_test(test_a_relative_socket_begins_in_the_data_directory),
-        cmocka_unit_test(test_a_copy_differs_only_in_the_socket),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,13 +5,12 @@
 
 #define HEAD "rmgr: Transaction len (rec/tot): 34/ 34, tx: 735, lsn: 0/0155D4E8, prev 0/0155D4A8, "
 
-static void test_a_commit_has_its_transaction_and_its_time(void **state)
+TEST(test_a_commit_has_its_transaction_and_its_time)
 {
     struct waldump_record record;
     struct when when;
     uint64_t wall_ms = 0;
 
-    (void)state;
     assert_true(waldump_read_line(
         HEAD "desc: COMMIT 2026-03-01 02:04:11.250123 UTC; rels: base/5/16384", &record));
     assert_int_equal(record.kind, WAL_KIND_COMMIT);
@@ -26,23 +25,12 @@ static void test_a_commit_has_its_transaction_and_its_time(void **state)
     assert_string_equal(record.time, "2026-03-01 02:04:12.5 UTC");
 }
 
-static void test_the_name_of_a_prepared_transaction_makes_no_commit(void **state)
+TEST(test_the_name_of_a_prepared_transaction_makes_no_commit)
 {
     struct waldump_record record;
 
-    (void)state;
     assert_true(waldump_read_line(
         HEAD "desc: PREPARE gid desc: COMMIT 2030-01-01 00:00:00: 2026-03-01", &record));
     assert_int_equal(record.kind, WAL_KIND_PREPARE);
     assert_false(waldump_read_line("pg_waldump: error: error in WAL record at 0/1", &record));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_commit_has_its_transaction_and_its_time),
-        cmocka_unit_test(test_the_name_of_a_prepared_transaction_makes_no_commit),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,9 +28,8 @@ static enum status decode(const uint8_t *bytes, size_t size)
     return raft_config_decode(bytes, size, &config, &err);
 }
 
-static void test_what_was_encoded_is_decoded(void **state)
+TEST(test_what_was_encoded_is_decoded)
 {
-    (void)state;
     for (uint32_t count = 1; count <= RAFT_MEMBERS_MAX; count++) {
         const struct raft_config config = make(count);
         uint8_t bytes[RAFT_CONFIG_BYTES_MAX];
@@ -51,12 +50,11 @@ static void test_what_was_encoded_is_decoded(void **state)
     }
 }
 
-static void test_the_largest_fits(void **state)
+TEST(test_the_largest_fits)
 {
     struct raft_config config = make(RAFT_MEMBERS_MAX);
     uint8_t bytes[RAFT_CONFIG_BYTES_MAX];
 
-    (void)state;
     for (uint32_t i = 0; i < config.count; i++) {
         memset(config.members[i].address, 'x', RAFT_ADDRESS_SIZE - 1);
     }
@@ -64,20 +62,19 @@ static void test_the_largest_fits(void **state)
     assert_int_equal(decode(bytes, sizeof bytes), STATUS_OK);
 }
 
-static void test_every_part_of_it_is_refused(void **state)
+TEST(test_every_part_of_it_is_refused)
 {
     const struct raft_config config = make(3);
     uint8_t bytes[RAFT_CONFIG_BYTES_MAX];
     const uint32_t size = raft_config_encode(&config, bytes);
 
-    (void)state;
     for (uint32_t i = 0; i < size; i++) {
         assert_int_equal(decode(bytes, i), STATUS_INVALID);
     }
     assert_int_equal(decode(bytes, size + 1), STATUS_INVALID);
 }
 
-static void test_what_no_leader_writes_is_refused(void **state)
+TEST(test_what_no_leader_writes_is_refused)
 {
     static const struct {
         uint32_t offset;
@@ -95,7 +92,6 @@ static void test_what_no_leader_writes_is_refused(void **state)
     };
     const struct raft_config config = make(1);
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         uint8_t bytes[RAFT_CONFIG_BYTES_MAX];
         const uint32_t size = raft_config_encode(&config, bytes);
@@ -107,12 +103,11 @@ static void test_what_no_leader_writes_is_refused(void **state)
     }
 }
 
-static void test_nobody_is_there_twice_and_voters_are_few(void **state)
+TEST(test_nobody_is_there_twice_and_voters_are_few)
 {
     struct raft_config config = make(3);
     uint8_t bytes[RAFT_CONFIG_BYTES_MAX];
 
-    (void)state;
     config.members[2].id = config.members[0].id;
     assert_int_equal(decode(bytes, raft_config_encode(&config, bytes)), STATUS_INVALID);
     config = make(RAFT_VOTERS_MAX + 1);
@@ -120,27 +115,12 @@ static void test_nobody_is_there_twice_and_voters_are_few(void **state)
     assert_int_equal(decode(bytes, raft_config_encode(&config, bytes)), STATUS_INVALID);
 }
 
-static void test_members_are_found_by_id(void **state)
+TEST(test_members_are_found_by_id)
 {
     const struct raft_config config = make(12);
 
-    (void)state;
     assert_ptr_equal(raft_config_find(&config, 103), &config.members[3]);
     assert_null(raft_config_find(&config, 112));
     assert_int_equal(raft_config_position(&config, 112), 12);
     assert_int_equal(raft_config_voter_count(&config), RAFT_VOTERS_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_was_encoded_is_decoded),
-        cmocka_unit_test(test_the_largest_fits),
-        cmocka_unit_test(test_every_part_of_it_is_refused),
-        cmocka_unit_test(test_what_no_leader_writes_is_refused),
-        cmocka_unit_test(test_nobody_is_there_twice_and_voters_are_few),
-        cmocka_unit_test(test_members_are_found_by_id),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

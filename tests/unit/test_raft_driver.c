@@ -97,27 +97,26 @@ static const struct driver_ops ops = {
 
 static const struct store_ops store_ops = {.submit = on_submit};
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static const uint64_t terms[] = {2, 2};
 
-    (void)state;
     world = (struct world){.solo = raft_solo_create(3, 0, 2, terms, 2)};
     world.store.ops = &store_ops;
     world.held = calloc(DRIVER_HELD_MAX, sizeof *world.held);
     raft_solo_check_position(world.solo);
     driver_init(&world.driver, world.solo->raft, &world.store, &ops, NULL, world.held);
     text_init(&world.text, world.bytes, sizeof world.bytes);
-    return world.held == NULL;
+    assert_non_null(world.held);
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     raft_solo_destroy(world.solo);
     free(world.held);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void feed(const struct raft_message *message)
 {
@@ -162,12 +161,11 @@ static struct raft_message append(uint64_t round, uint64_t commit_index)
     return message;
 }
 
-static void test_an_answer_with_a_new_term_waits_for_the_disk(void **state)
+TEST(test_an_answer_with_a_new_term_waits_for_the_disk)
 {
     const struct raft_message first = append(10, 4);
     const struct raft_message second = append(11, 4);
 
-    (void)state;
     feed(&first);
     expect("submit 1, appended 4, appended 5, durable 3, apply 1, apply 2, apply 3");
     feed(&second); /* Nothing to write, but the term is still on its way. */
@@ -178,11 +176,10 @@ static void test_an_answer_with_a_new_term_waits_for_the_disk(void **state)
     expect("APPEND_ANSWER 11");
 }
 
-static void test_a_tail_is_cut_before_the_new_one_is_told(void **state)
+TEST(test_a_tail_is_cut_before_the_new_one_is_told)
 {
     struct raft_message message = append(10, 0);
 
-    (void)state;
     tick(0);
     expect("durable 3");
     message.prev_index = 2;
@@ -194,11 +191,10 @@ static void test_a_tail_is_cut_before_the_new_one_is_told(void **state)
     expect("APPEND_ANSWER 10, APPEND_ANSWER 0, durable 4");
 }
 
-static void test_a_snapshot_comes_before_what_follows_it(void **state)
+TEST(test_a_snapshot_comes_before_what_follows_it)
 {
     struct raft_message message = raft_solo_message(world.solo, 1, RAFT_SNAPSHOT, 3);
 
-    (void)state;
     message.snapshot = (struct raft_snapshot){
         .index = 7,
         .term = 3,
@@ -218,9 +214,8 @@ static void test_a_snapshot_comes_before_what_follows_it(void **state)
     expect("SNAPSHOT_ANSWER 3, APPEND_ANSWER 20, APPEND_ANSWER 0, restore 7, durable 9, apply 8");
 }
 
-static void test_the_oldest_of_those_that_wait_are_dropped(void **state)
+TEST(test_the_oldest_of_those_that_wait_are_dropped)
 {
-    (void)state;
     for (uint64_t round = 1; round <= DRIVER_HELD_MAX + 3; round++) {
         const struct raft_message message = append(round, 0);
 
@@ -232,22 +227,20 @@ static void test_the_oldest_of_those_that_wait_are_dropped(void **state)
     assert_int_equal(world.driver.held_count, 0);
 }
 
-static void test_a_request_gets_its_result(void **state)
+TEST(test_a_request_gets_its_result)
 {
     const struct raft_event event = {.kind = RAFT_EVENT_PROPOSE, .now_ms = world.solo->now_ms};
     struct driver_result result;
 
-    (void)state;
     driver_feed(&world.driver, &event, &result);
     assert_int_equal(result.proposal, RAFT_PROPOSAL_NOT_LEADER);
 }
 
-static void test_nothing_leaves_after_the_memory_is_lost(void **state)
+TEST(test_nothing_leaves_after_the_memory_is_lost)
 {
     const struct raft_message message = append(10, 0);
     struct raft_message answer = raft_solo_message(world.solo, 2, RAFT_HELLO_ANSWER, 3);
 
-    (void)state;
     feed(&message);
     assert_int_equal(world.driver.held_count, 1);
     answer.seen_term = 9;
@@ -259,29 +252,8 @@ static void test_nothing_leaves_after_the_memory_is_lost(void **state)
     expect("");
 }
 
-static void test_it_knows_when_to_wake(void **state)
+TEST(test_it_knows_when_to_wake)
 {
-    (void)state;
     tick(0);
     assert_in_range(world.driver.wake_ms, world.solo->now_ms + 1, world.solo->now_ms + 1000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            test_an_answer_with_a_new_term_waits_for_the_disk, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_tail_is_cut_before_the_new_one_is_told, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_snapshot_comes_before_what_follows_it, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_the_oldest_of_those_that_wait_are_dropped, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_a_request_gets_its_result, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_nothing_leaves_after_the_memory_is_lost, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_it_knows_when_to_wake, set_up, tear_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

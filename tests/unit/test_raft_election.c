@@ -43,11 +43,10 @@ static void hear_leader(struct raft_solo *solo)
     assert_int_equal(raft_leader(solo->raft), raft_solo_id(2));
 }
 
-static void test_a_lost_connection_to_the_leader_brings_the_election_near(void **state)
+TEST(test_a_lost_connection_to_the_leader_brings_the_election_near)
 {
     struct raft_solo *solo = follower();
 
-    (void)state;
     hear_leader(solo);
     raft_solo_feed(
         solo, (struct raft_event){.kind = RAFT_EVENT_PEER_LOST, .member_id = raft_solo_id(1)});
@@ -61,12 +60,11 @@ static void test_a_lost_connection_to_the_leader_brings_the_election_near(void *
     raft_solo_destroy(solo);
 }
 
-static void test_a_prevote_is_given_when_the_connection_to_the_leader_is_lost(void **state)
+TEST(test_a_prevote_is_given_when_the_connection_to_the_leader_is_lost)
 {
     struct raft_solo *solo = follower();
     struct raft_message message;
 
-    (void)state;
     hear_leader(solo);
     raft_solo_feed(
         solo, (struct raft_event){.kind = RAFT_EVENT_PEER_LOST, .member_id = raft_solo_id(2)});
@@ -79,12 +77,11 @@ static void test_a_prevote_is_given_when_the_connection_to_the_leader_is_lost(vo
     raft_solo_destroy(solo);
 }
 
-static void test_a_prevote_raises_no_term(void **state)
+TEST(test_a_prevote_raises_no_term)
 {
     struct raft_solo *solo = follower();
     const struct raft_message *asked;
 
-    (void)state;
     raft_solo_tick(solo, 1000);
     asked = raft_solo_sent(solo, RAFT_PREVOTE, 1);
     assert_non_null(asked);
@@ -97,12 +94,11 @@ static void test_a_prevote_raises_no_term(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_granting_a_prevote_changes_nothing(void **state)
+TEST(test_granting_a_prevote_changes_nothing)
 {
     struct raft_solo *solo = follower();
     const struct raft_message prevote = vote(solo, RAFT_PREVOTE, 3, 2, 3);
 
-    (void)state;
     raft_solo_receive(solo, &prevote);
     assert_true(granted(solo, RAFT_PREVOTE_ANSWER));
     assert_int_equal(raft_solo_sent(solo, RAFT_PREVOTE_ANSWER, 1)->term, 2);
@@ -112,11 +108,10 @@ static void test_granting_a_prevote_changes_nothing(void **state)
 }
 
 /* Else each would get half of the votes, and after the next wait perhaps again. */
-static void test_of_two_nodes_that_ask_at_the_same_time_one_gives_way(void **state)
+TEST(test_of_two_nodes_that_ask_at_the_same_time_one_gives_way)
 {
     uint32_t gave_way = 0;
 
-    (void)state;
     for (uint32_t from = 1; from < RAFT_VOTERS_MAX; from++) {
         static const uint64_t terms[] = {2, 2};
         struct raft_solo *solo = raft_solo_create(RAFT_VOTERS_MAX, 0, 2, terms, 2);
@@ -140,12 +135,11 @@ static void test_of_two_nodes_that_ask_at_the_same_time_one_gives_way(void **sta
     assert_in_range(gave_way, 1, RAFT_VOTERS_MAX - 2); /* Both are there. */
 }
 
-static void test_a_vote_leaves_behind_the_disk(void **state)
+TEST(test_a_vote_leaves_behind_the_disk)
 {
     struct raft_solo *solo = follower();
     const struct raft_message asked = vote(solo, RAFT_VOTE, 3, 2, 3);
 
-    (void)state;
     raft_solo_receive(solo, &asked);
     assert_true(granted(solo, RAFT_VOTE_ANSWER));
     assert_true(raft_solo_sent(solo, RAFT_VOTE_ANSWER, 1)->after_persist);
@@ -155,12 +149,11 @@ static void test_a_vote_leaves_behind_the_disk(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_there_is_one_vote_in_a_term(void **state)
+TEST(test_there_is_one_vote_in_a_term)
 {
     struct raft_solo *solo = follower();
     struct raft_message asked = vote(solo, RAFT_VOTE, 3, 2, 3);
 
-    (void)state;
     raft_solo_receive(solo, &asked);
     raft_solo_receive(solo, &asked);
     assert_true(granted(solo, RAFT_VOTE_ANSWER)); /* The same one, once more. */
@@ -172,7 +165,7 @@ static void test_there_is_one_vote_in_a_term(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_shorter_log_gets_no_vote(void **state)
+TEST(test_a_shorter_log_gets_no_vote)
 {
     static const struct {
         uint64_t last_term;
@@ -187,7 +180,6 @@ static void test_a_shorter_log_gets_no_vote(void **state)
         {0, 0, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = follower();
         const struct raft_message prevote =
@@ -204,13 +196,12 @@ static void test_a_shorter_log_gets_no_vote(void **state)
     }
 }
 
-static void test_an_old_term_gets_no_vote(void **state)
+TEST(test_an_old_term_gets_no_vote)
 {
     struct raft_solo *solo = follower();
     const struct raft_message prevote = vote(solo, RAFT_PREVOTE, 2, 2, 3);
     const struct raft_message asked = vote(solo, RAFT_VOTE, 1, 2, 3);
 
-    (void)state;
     raft_solo_receive(solo, &prevote);
     assert_false(granted(solo, RAFT_PREVOTE_ANSWER));
     raft_solo_receive(solo, &asked);
@@ -220,13 +211,12 @@ static void test_an_old_term_gets_no_vote(void **state)
 }
 
 /* Rolled back by just the vote, the store would look the same and the vote be given twice. */
-static void test_no_vote_is_given_in_the_term_that_was_loaded(void **state)
+TEST(test_no_vote_is_given_in_the_term_that_was_loaded)
 {
     struct raft_solo *solo = follower();
     const struct raft_message same = vote(solo, RAFT_VOTE, 2, 2, 3);
     const struct raft_message next = vote(solo, RAFT_VOTE, 3, 2, 3);
 
-    (void)state;
     raft_solo_receive(solo, &same);
     assert_false(granted(solo, RAFT_VOTE_ANSWER));
     raft_solo_receive(solo, &next);
@@ -234,13 +224,12 @@ static void test_no_vote_is_given_in_the_term_that_was_loaded(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_no_vote_while_a_leader_is_heard(void **state)
+TEST(test_no_vote_while_a_leader_is_heard)
 {
     struct raft_solo *solo = follower();
     const struct raft_message prevote = vote(solo, RAFT_PREVOTE, 3, 2, 3);
     const struct raft_message asked = vote(solo, RAFT_VOTE, 3, 2, 3);
 
-    (void)state;
     hear_leader(solo);
     raft_solo_tick(solo, 499);
     raft_solo_receive(solo, &prevote);
@@ -256,12 +245,11 @@ static void test_no_vote_while_a_leader_is_heard(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_hand_over_is_no_disturbance(void **state)
+TEST(test_a_hand_over_is_no_disturbance)
 {
     struct raft_solo *solo = follower();
     struct raft_message asked = vote(solo, RAFT_VOTE, 3, 2, 3);
 
-    (void)state;
     hear_leader(solo);
     asked.transfer = true;
     raft_solo_receive(solo, &asked);
@@ -269,12 +257,11 @@ static void test_a_hand_over_is_no_disturbance(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_leader_gives_no_vote_and_keeps_its_term(void **state)
+TEST(test_a_leader_gives_no_vote_and_keeps_its_term)
 {
     struct raft_solo *solo = follower();
     struct raft_message asked;
 
-    (void)state;
     raft_solo_elect(solo);
     raft_solo_persisted(solo);
     asked = vote(solo, RAFT_VOTE, 9, 9, 99);
@@ -288,7 +275,7 @@ static void test_a_leader_gives_no_vote_and_keeps_its_term(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_nothing_is_asked_or_granted_before_the_position_is_checked(void **state)
+TEST(test_nothing_is_asked_or_granted_before_the_position_is_checked)
 {
     static const uint64_t terms[] = {2, 2};
     struct raft_solo *solo = raft_solo_create(3, 0, 2, terms, 2);
@@ -296,7 +283,6 @@ static void test_nothing_is_asked_or_granted_before_the_position_is_checked(void
     struct raft_message asked = vote(solo, RAFT_VOTE, 3, 2, 3);
     struct raft_message timeout_now = raft_solo_message(solo, 2, RAFT_TIMEOUT_NOW, 2);
 
-    (void)state;
     raft_solo_tick(solo, 5000);
     assert_null(raft_solo_sent(solo, RAFT_PREVOTE, 1));
     raft_solo_receive(solo, &prevote);
@@ -312,12 +298,11 @@ static void test_nothing_is_asked_or_granted_before_the_position_is_checked(void
     raft_solo_destroy(solo);
 }
 
-static void test_the_own_vote_counts_when_it_is_on_disk(void **state)
+TEST(test_the_own_vote_counts_when_it_is_on_disk)
 {
     struct raft_solo *solo = follower();
     struct raft_message answer;
 
-    (void)state;
     raft_solo_tick(solo, 1000);
     answer = raft_solo_message(solo, 1, RAFT_PREVOTE_ANSWER, 2);
     answer.round = 3;
@@ -335,12 +320,11 @@ static void test_the_own_vote_counts_when_it_is_on_disk(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_answers_of_another_round_do_not_count(void **state)
+TEST(test_answers_of_another_round_do_not_count)
 {
     struct raft_solo *solo = follower();
     struct raft_message answer = raft_solo_message(solo, 1, RAFT_PREVOTE_ANSWER, 2);
 
-    (void)state;
     raft_solo_tick(solo, 1000);
     answer.accepted = true;
     for (uint64_t round = 1; round <= 5; round++) {
@@ -351,12 +335,11 @@ static void test_answers_of_another_round_do_not_count(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_strangers_and_old_incarnations_have_no_vote(void **state)
+TEST(test_strangers_and_old_incarnations_have_no_vote)
 {
     struct raft_solo *solo = follower();
     struct raft_message answer = raft_solo_message(solo, 1, RAFT_PREVOTE_ANSWER, 2);
 
-    (void)state;
     raft_solo_tick(solo, 1000);
     answer.accepted = true;
     answer.round = 3;
@@ -380,12 +363,11 @@ static void test_strangers_and_old_incarnations_have_no_vote(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_refusal_teaches_the_higher_term(void **state)
+TEST(test_a_refusal_teaches_the_higher_term)
 {
     struct raft_solo *solo = follower();
     struct raft_message answer = raft_solo_message(solo, 1, RAFT_PREVOTE_ANSWER, 8);
 
-    (void)state;
     raft_solo_receive(solo, &answer);
     assert_int_equal(raft_term(solo->raft), 2); /* We did not ask. */
     raft_solo_tick(solo, 1000);
@@ -395,11 +377,10 @@ static void test_a_refusal_teaches_the_higher_term(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_majority_of_refusals_ends_the_attempt(void **state)
+TEST(test_a_majority_of_refusals_ends_the_attempt)
 {
     struct raft_solo *solo = follower();
 
-    (void)state;
     raft_solo_tick(solo, 1000);
     for (uint32_t i = 1; i <= 2; i++) {
         struct raft_message answer = raft_solo_message(solo, i, RAFT_PREVOTE_ANSWER, 2);
@@ -411,7 +392,7 @@ static void test_a_majority_of_refusals_ends_the_attempt(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_learner_never_campaigns(void **state)
+TEST(test_a_learner_never_campaigns)
 {
     struct raft_config config = {.term = 1, .index = 1, .count = 2};
     uint8_t bytes[RAFT_CONFIG_BYTES_MAX];
@@ -424,7 +405,6 @@ static void test_a_learner_never_campaigns(void **state)
     struct raft_solo *solo;
     struct raft_message message;
 
-    (void)state;
     config.members[0] = raft_solo_member(1, RAFT_MEMBER_VOTER);
     config.members[1] = raft_solo_member(0, RAFT_MEMBER_LEARNER);
     entry.size_bytes = raft_config_encode(&config, bytes);
@@ -447,12 +427,11 @@ static void test_a_learner_never_campaigns(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_who_is_told_to_campaigns_at_once(void **state)
+TEST(test_who_is_told_to_campaigns_at_once)
 {
     struct raft_solo *solo = follower();
     struct raft_message message = raft_solo_message(solo, 2, RAFT_TIMEOUT_NOW, 2);
 
-    (void)state;
     hear_leader(solo);
     raft_solo_receive(solo, &message);
     assert_non_null(raft_solo_sent(solo, RAFT_VOTE, 1));
@@ -468,12 +447,11 @@ static void test_who_is_told_to_campaigns_at_once(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_no_new_term_while_the_disk_has_not_the_last(void **state)
+TEST(test_no_new_term_while_the_disk_has_not_the_last)
 {
     struct raft_solo *solo = follower();
     struct raft_message answer;
 
-    (void)state;
     raft_solo_tick(solo, 1000);
     answer = raft_solo_message(solo, 1, RAFT_PREVOTE_ANSWER, 2);
     answer.round = 3;
@@ -488,11 +466,10 @@ static void test_no_new_term_while_the_disk_has_not_the_last(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_single_voter_elects_itself(void **state)
+TEST(test_a_single_voter_elects_itself)
 {
     struct raft_solo *solo = raft_solo_create(1, 0, 4, NULL, 0);
 
-    (void)state;
     assert_true(raft_position_checked(solo->raft));
     raft_solo_tick(solo, 1000);
     raft_solo_persisted(solo);
@@ -505,13 +482,12 @@ static void test_a_single_voter_elects_itself(void **state)
 }
 
 /* A node that is cut off does not depose a leader when it comes back. */
-static void test_a_returning_node_does_not_disturb(void **state)
+TEST(test_a_returning_node_does_not_disturb)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 1);
     struct raft_cluster_node *leader;
     uint64_t term;
 
-    (void)state;
     raft_cluster_start_all(cluster);
     leader = raft_cluster_run_to_leader(cluster, 5000);
     assert_non_null(leader);
@@ -526,13 +502,12 @@ static void test_a_returning_node_does_not_disturb(void **state)
 }
 
 /* A node whose one link to the leader is cut, in both directions, does not either. */
-static void test_a_node_that_alone_misses_the_leader_does_not_disturb(void **state)
+TEST(test_a_node_that_alone_misses_the_leader_does_not_disturb)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 2);
     struct raft_cluster_node *leader;
     uint32_t other;
 
-    (void)state;
     raft_cluster_start_all(cluster);
     leader = raft_cluster_run_to_leader(cluster, 5000);
     assert_non_null(leader);
@@ -545,12 +520,11 @@ static void test_a_node_that_alone_misses_the_leader_does_not_disturb(void **sta
 }
 
 /* A leader that hears nobody, though it is heard, gives way to one that is in touch. */
-static void test_a_leader_that_hears_nobody_is_replaced(void **state)
+TEST(test_a_leader_that_hears_nobody_is_replaced)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 3);
     struct raft_cluster_node *leader;
 
-    (void)state;
     raft_cluster_start_all(cluster);
     leader = raft_cluster_run_to_leader(cluster, 5000);
     assert_non_null(leader);
@@ -567,7 +541,7 @@ static void test_a_leader_that_hears_nobody_is_replaced(void **state)
 }
 
 /* Of five that are listed three have formed: two of them are no majority of five. */
-static void test_the_first_leader_has_a_majority_of_all_that_are_listed(void **state)
+TEST(test_the_first_leader_has_a_majority_of_all_that_are_listed)
 {
     struct raft_config config = {.term = 1, .index = 1, .count = 3};
     uint8_t bytes[RAFT_CONFIG_BYTES_MAX];
@@ -579,7 +553,6 @@ static void test_the_first_leader_has_a_majority_of_all_that_are_listed(void **s
     };
     struct raft_solo *solo;
 
-    (void)state;
     for (uint32_t i = 0; i < 3; i++) {
         config.members[i] = raft_solo_member(i, RAFT_MEMBER_VOTER);
     }
@@ -621,21 +594,19 @@ static uint64_t wait_for_votes(struct raft_solo *solo, uint64_t write_ms)
     return solo->now_ms - asked_ms;
 }
 
-static void test_the_wait_for_votes_begins_with_what_a_write_takes(void **state)
+TEST(test_the_wait_for_votes_begins_with_what_a_write_takes)
 {
     struct raft_solo *solo = follower();
 
-    (void)state;
     assert_in_range(wait_for_votes(solo, 750), 500 + 1500, 700 + 1500);
     raft_solo_destroy(solo);
 }
 
-static void test_the_wait_for_votes_doubles_up_to_a_bound_and_comes_back(void **state)
+TEST(test_the_wait_for_votes_doubles_up_to_a_bound_and_comes_back)
 {
     static const uint64_t times[] = {1, 2, 4, 8, 16, 16};
     struct raft_solo *solo = follower();
 
-    (void)state;
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
         assert_in_range(wait_for_votes(solo, 0), 500 * times[i], 700 * times[i]);
     }
@@ -647,11 +618,10 @@ static void test_the_wait_for_votes_doubles_up_to_a_bound_and_comes_back(void **
 }
 
 /* A write has up to three syncs, here of 150 ms, 250 ms and a second. */
-static void test_slow_disks_form_a_cluster_and_replace_its_leader(void **state)
+TEST(test_slow_disks_form_a_cluster_and_replace_its_leader)
 {
     static const uint64_t writes_ms[] = {450, 750, 3000};
 
-    (void)state;
     for (uint64_t seed = 0; seed < 12; seed++) {
         struct raft_cluster *cluster = raft_cluster_create(seed % 2 == 0 ? 3 : 5, seed);
         struct raft_cluster_node *leader;
@@ -671,42 +641,4 @@ static void test_slow_disks_form_a_cluster_and_replace_its_leader(void **state)
         assert_int_equal(raft_cluster_notes(cluster, RAFT_NOTE_DISK_STALLED), 0);
         raft_cluster_destroy(cluster);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_lost_connection_to_the_leader_brings_the_election_near),
-        cmocka_unit_test(test_a_prevote_is_given_when_the_connection_to_the_leader_is_lost),
-        cmocka_unit_test(test_a_prevote_raises_no_term),
-        cmocka_unit_test(test_granting_a_prevote_changes_nothing),
-        cmocka_unit_test(test_of_two_nodes_that_ask_at_the_same_time_one_gives_way),
-        cmocka_unit_test(test_a_vote_leaves_behind_the_disk),
-        cmocka_unit_test(test_there_is_one_vote_in_a_term),
-        cmocka_unit_test(test_a_shorter_log_gets_no_vote),
-        cmocka_unit_test(test_an_old_term_gets_no_vote),
-        cmocka_unit_test(test_no_vote_is_given_in_the_term_that_was_loaded),
-        cmocka_unit_test(test_no_vote_while_a_leader_is_heard),
-        cmocka_unit_test(test_a_hand_over_is_no_disturbance),
-        cmocka_unit_test(test_a_leader_gives_no_vote_and_keeps_its_term),
-        cmocka_unit_test(test_nothing_is_asked_or_granted_before_the_position_is_checked),
-        cmocka_unit_test(test_the_own_vote_counts_when_it_is_on_disk),
-        cmocka_unit_test(test_answers_of_another_round_do_not_count),
-        cmocka_unit_test(test_strangers_and_old_incarnations_have_no_vote),
-        cmocka_unit_test(test_a_refusal_teaches_the_higher_term),
-        cmocka_unit_test(test_a_majority_of_refusals_ends_the_attempt),
-        cmocka_unit_test(test_a_learner_never_campaigns),
-        cmocka_unit_test(test_who_is_told_to_campaigns_at_once),
-        cmocka_unit_test(test_no_new_term_while_the_disk_has_not_the_last),
-        cmocka_unit_test(test_the_wait_for_votes_begins_with_what_a_write_takes),
-        cmocka_unit_test(test_the_wait_for_votes_doubles_up_to_a_bound_and_comes_back),
-        cmocka_unit_test(test_slow_disks_form_a_cluster_and_replace_its_leader),
-        cmocka_unit_test(test_a_single_voter_elects_itself),
-        cmocka_unit_test(test_a_returning_node_does_not_disturb),
-        cmocka_unit_test(test_a_node_that_alone_misses_the_leader_does_not_disturb),
-        cmocka_unit_test(test_a_leader_that_hears_nobody_is_replaced),
-        cmocka_unit_test(test_the_first_leader_has_a_majority_of_all_that_are_listed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,20 +6,21 @@
 #include "tests/lib/chance.h"
 #include "tests/lib/test.h"
 
-static int set_up(void **state)
+static void set_up(void)
 {
     struct entries *entries = malloc(sizeof *entries);
 
     entries_init(entries, 0, 0);
-    *state = entries;
-    return entries == NULL;
+    test_state = entries;
+    assert_non_null(entries);
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    free(*state);
-    return 0;
+    free(test_state);
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 /* An entry whose data are `size_bytes` times its index. */
 static void append(struct entries *entries, uint64_t term, uint32_t size_bytes)
@@ -51,9 +52,9 @@ static void check(const struct entries *entries, uint64_t index, uint64_t term, 
     }
 }
 
-static void test_an_empty_log_knows_what_is_in_front_of_it(void **state)
+TEST(test_an_empty_log_knows_what_is_in_front_of_it)
 {
-    struct entries *entries = *state;
+    struct entries *entries = test_state;
 
     entries_init(entries, 7, 3);
     assert_int_equal(entries_first(entries), 8);
@@ -65,9 +66,9 @@ static void test_an_empty_log_knows_what_is_in_front_of_it(void **state)
     assert_false(entries_has(entries, 8));
 }
 
-static void test_entries_keep_their_data_when_both_ends_go(void **state)
+TEST(test_entries_keep_their_data_when_both_ends_go)
 {
-    struct entries *entries = *state;
+    struct entries *entries = test_state;
 
     for (uint32_t i = 1; i <= 20; i++) {
         append(entries, 1 + i / 10, i * 3);
@@ -88,9 +89,9 @@ static void test_entries_keep_their_data_when_both_ends_go(void **state)
     assert_int_equal(entries->used_bytes, 0);
 }
 
-static void test_what_is_counted_from_an_index_on(void **state)
+TEST(test_what_is_counted_from_an_index_on)
 {
-    struct entries *entries = *state;
+    struct entries *entries = test_state;
 
     for (uint32_t i = 1; i <= 5; i++) {
         append(entries, 1, 10);
@@ -104,9 +105,9 @@ static void test_what_is_counted_from_an_index_on(void **state)
     assert_int_equal(entries_count_from(entries, 6), 0);
 }
 
-static void test_it_is_full_by_number_or_by_bytes(void **state)
+TEST(test_it_is_full_by_number_or_by_bytes)
 {
-    struct entries *entries = *state;
+    struct entries *entries = test_state;
 
     while (entries_fits(entries, 0, 0, 0)) {
         append(entries, 1, 0);
@@ -122,9 +123,9 @@ static void test_it_is_full_by_number_or_by_bytes(void **state)
 }
 
 /* Random changes, beside a plain array of terms. */
-static void test_it_agrees_with_a_model(void **state)
+TEST(test_it_agrees_with_a_model)
 {
-    struct entries *entries = *state;
+    struct entries *entries = test_state;
     uint64_t terms[600] = {0}; /* By index. */
     uint64_t first = 1;
     uint64_t last = 0;
@@ -161,19 +162,4 @@ static void test_it_agrees_with_a_model(void **state)
             check(entries, i, terms[i], entries_get(entries, i).size_bytes);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            test_an_empty_log_knows_what_is_in_front_of_it, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_entries_keep_their_data_when_both_ends_go, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_what_is_counted_from_an_index_on, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_it_is_full_by_number_or_by_bytes, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_it_agrees_with_a_model, set_up, tear_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

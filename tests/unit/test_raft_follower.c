@@ -51,12 +51,11 @@ static void settle(struct raft_solo *solo)
     assert_int_equal(answer(solo)->match_index, 4);
 }
 
-static void test_one_answer_comes_at_once_and_one_from_the_disk(void **state)
+TEST(test_one_answer_comes_at_once_and_one_from_the_disk)
 {
     struct raft_solo *solo = follower();
     struct raft_message message;
 
-    (void)state;
     settle(solo);
     message = append(solo, 3, 3, 4, 3, 2);
     message.round = 55;
@@ -70,12 +69,11 @@ static void test_one_answer_comes_at_once_and_one_from_the_disk(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_new_term_is_on_disk_before_the_answer(void **state)
+TEST(test_a_new_term_is_on_disk_before_the_answer)
 {
     struct raft_solo *solo = follower();
     const struct raft_message message = append(solo, 3, 2, 3, 3, 0);
 
-    (void)state;
     raft_solo_receive(solo, &message);
     assert_true(answer(solo)->after_persist);
     assert_int_equal(answer(solo)->term, 3);
@@ -86,12 +84,11 @@ static void test_a_new_term_is_on_disk_before_the_answer(void **state)
 }
 
 /* What is on disk, but not known to be the leader's, is not acknowledged. */
-static void test_only_what_is_verified_is_acknowledged(void **state)
+TEST(test_only_what_is_verified_is_acknowledged)
 {
     struct raft_solo *solo = follower();
     const struct raft_message message = append(solo, 3, 1, 1, 3, 0);
 
-    (void)state;
     raft_solo_receive(solo, &message);
     assert_true(answer(solo)->accepted);
     assert_int_equal(answer(solo)->match_index, 1);
@@ -99,12 +96,11 @@ static void test_only_what_is_verified_is_acknowledged(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_an_old_leader_is_told_the_term(void **state)
+TEST(test_an_old_leader_is_told_the_term)
 {
     struct raft_solo *solo = follower();
     const struct raft_message message = append(solo, 1, 1, 1, 1, 0);
 
-    (void)state;
     raft_solo_receive(solo, &message);
     assert_false(answer(solo)->accepted);
     assert_int_equal(answer(solo)->term, 2);
@@ -112,7 +108,7 @@ static void test_an_old_leader_is_told_the_term(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_refusal_names_where_they_may_agree(void **state)
+TEST(test_a_refusal_names_where_they_may_agree)
 {
     static const struct {
         uint64_t prev_term;
@@ -125,7 +121,6 @@ static void test_a_refusal_names_where_they_may_agree(void **state)
         {1, 3, 1, 1}, /* The entries of term 2 are all too new. */
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = follower();
         const struct raft_message message =
@@ -139,12 +134,11 @@ static void test_a_refusal_names_where_they_may_agree(void **state)
     }
 }
 
-static void test_a_conflicting_tail_is_replaced_in_one_write(void **state)
+TEST(test_a_conflicting_tail_is_replaced_in_one_write)
 {
     struct raft_solo *solo = follower();
     const struct raft_message message = append(solo, 3, 2, 2, 3, 2);
 
-    (void)state;
     raft_solo_receive(solo, &message);
     assert_int_equal(solo->update.persist.truncate_from, 3);
     assert_int_equal(solo->update.persist.first_index, 3);
@@ -157,12 +151,11 @@ static void test_a_conflicting_tail_is_replaced_in_one_write(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_what_is_there_already_is_not_written_again(void **state)
+TEST(test_what_is_there_already_is_not_written_again)
 {
     struct raft_solo *solo = follower();
     struct raft_message message = append(solo, 3, 2, 3, 3, 3);
 
-    (void)state;
     raft_solo_receive(solo, &message);
     raft_solo_persisted(solo);
     message = append(solo, 3, 2, 3, 3, 2); /* An older one, arriving late. */
@@ -177,13 +170,12 @@ static void test_what_is_there_already_is_not_written_again(void **state)
  * The write of an entry is under way when it is cut off and another with the same index
  * comes: that the first is done says nothing about the second.
  */
-static void test_a_write_that_was_overtaken_does_not_count(void **state)
+TEST(test_a_write_that_was_overtaken_does_not_count)
 {
     struct raft_solo *solo = follower();
     struct raft_message message = append(solo, 3, 2, 3, 3, 2);
     uint64_t first;
 
-    (void)state;
     raft_solo_receive(solo, &message);
     first = solo->persist_number;
     message = append(solo, 4, 2, 3, 4, 2);
@@ -200,12 +192,11 @@ static void test_a_write_that_was_overtaken_does_not_count(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_disk_that_is_far_behind_is_not_believed_too_early(void **state)
+TEST(test_a_disk_that_is_far_behind_is_not_believed_too_early)
 {
     struct raft_solo *solo = follower();
     const uint64_t count = 3 * RAFT_IN_FLIGHT_MAX;
 
-    (void)state;
     settle(solo);
     for (uint64_t i = 0; i < count; i++) {
         const struct raft_message message = append(solo, 3, 3, 4 + i, 3, 1);
@@ -224,12 +215,11 @@ static void test_a_disk_that_is_far_behind_is_not_believed_too_early(void **stat
     raft_solo_destroy(solo);
 }
 
-static void test_what_is_committed_is_applied_when_it_is_on_disk(void **state)
+TEST(test_what_is_committed_is_applied_when_it_is_on_disk)
 {
     struct raft_solo *solo = follower();
     struct raft_message message = append(solo, 3, 2, 3, 3, 2);
 
-    (void)state;
     message.commit_index = 5;
     raft_solo_receive(solo, &message);
     assert_int_equal(raft_commit_index(solo->raft), 5);
@@ -240,12 +230,11 @@ static void test_what_is_committed_is_applied_when_it_is_on_disk(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_commit_goes_no_further_than_what_is_verified(void **state)
+TEST(test_commit_goes_no_further_than_what_is_verified)
 {
     struct raft_solo *solo = follower();
     struct raft_message message = append(solo, 3, 1, 1, 3, 0);
 
-    (void)state;
     message.commit_index = 9;
     raft_solo_receive(solo, &message);
     assert_int_equal(raft_commit_index(solo->raft), 1);
@@ -256,13 +245,12 @@ static void test_commit_goes_no_further_than_what_is_verified(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_what_no_leader_sends_is_dropped(void **state)
+TEST(test_what_no_leader_sends_is_dropped)
 {
     static const uint8_t garbage[3] = {1, 2, 3};
     struct raft_message cases[9];
     struct raft_solo *solo = follower();
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         cases[i] = append(solo, 3, 2, 3, 3, 2);
     }
@@ -302,13 +290,12 @@ static struct raft_message append_config(
     return message;
 }
 
-static void test_a_membership_counts_from_the_log_and_goes_with_it(void **state)
+TEST(test_a_membership_counts_from_the_log_and_goes_with_it)
 {
     struct raft_solo *solo = follower();
     uint8_t bytes[RAFT_CONFIG_BYTES_MAX];
     struct raft_message message = append_config(solo, 3, 2, 3, bytes);
 
-    (void)state;
     raft_solo_receive(solo, &message);
     assert_int_equal(raft_config(solo->raft)->count, 2);
     assert_int_equal(raft_config(solo->raft)->index, 4);
@@ -345,12 +332,11 @@ static struct raft_message snapshot(
     return message;
 }
 
-static void test_a_snapshot_replaces_a_log_that_is_another(void **state)
+TEST(test_a_snapshot_replaces_a_log_that_is_another)
 {
     struct raft_solo *solo = follower();
     const struct raft_message message = snapshot(solo, 3, 3, 9);
 
-    (void)state;
     raft_solo_receive(solo, &message);
     assert_true(solo->update.persist.snapshot_changed);
     assert_int_equal(solo->update.persist.keep_from, 10);
@@ -370,12 +356,11 @@ static void test_a_snapshot_replaces_a_log_that_is_another(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_snapshot_keeps_the_tail_that_matches(void **state)
+TEST(test_a_snapshot_keeps_the_tail_that_matches)
 {
     struct raft_solo *solo = follower();
     const struct raft_message message = snapshot(solo, 3, 2, 2);
 
-    (void)state;
     raft_solo_receive(solo, &message);
     assert_true(raft_solo_noted(solo, RAFT_NOTE_KEPT_TAIL));
     assert_int_equal(solo->update.persist.truncate_from, 0);
@@ -388,13 +373,12 @@ static void test_a_snapshot_keeps_the_tail_that_matches(void **state)
 }
 
 /* The write of committed entries ends when a snapshot has already taken their place. */
-static void test_what_a_snapshot_replaces_is_not_applied_any_more(void **state)
+TEST(test_what_a_snapshot_replaces_is_not_applied_any_more)
 {
     struct raft_solo *solo = follower();
     struct raft_message message = append(solo, 3, 2, 3, 3, 2);
     uint64_t first;
 
-    (void)state;
     message.commit_index = 5;
     raft_solo_receive(solo, &message);
     first = solo->persist_number;
@@ -409,12 +393,11 @@ static void test_what_a_snapshot_replaces_is_not_applied_any_more(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_an_old_snapshot_changes_nothing(void **state)
+TEST(test_an_old_snapshot_changes_nothing)
 {
     struct raft_solo *solo = follower();
     struct raft_message message = append(solo, 3, 2, 3, 3, 0);
 
-    (void)state;
     message.commit_index = 3;
     raft_solo_receive(solo, &message);
     raft_solo_persisted(solo);
@@ -425,12 +408,11 @@ static void test_an_old_snapshot_changes_nothing(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_snapshot_that_cannot_be_is_dropped(void **state)
+TEST(test_a_snapshot_that_cannot_be_is_dropped)
 {
     struct raft_solo *solo = follower();
     struct raft_message cases[4];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         cases[i] = snapshot(solo, 3, 3, 9);
     }
@@ -446,12 +428,11 @@ static void test_a_snapshot_that_cannot_be_is_dropped(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_snapshot_taken_leaves_some_entries_for_the_slow(void **state)
+TEST(test_a_snapshot_taken_leaves_some_entries_for_the_slow)
 {
     struct raft_solo *solo = follower();
     uint64_t index = 3;
 
-    (void)state;
     while (index < 300) {
         struct raft_message message = append(solo, 3, index == 3 ? 2 : 3, index, 3, RAFT_BATCH_MAX);
 
@@ -484,7 +465,7 @@ static void test_a_snapshot_taken_leaves_some_entries_for_the_slow(void **state)
 
 /* --- Start --- */
 
-static void test_the_first_update_tells_what_the_store_held(void **state)
+TEST(test_the_first_update_tells_what_the_store_held)
 {
     struct raft_solo *solo = follower();
     struct raft_entry entries[4];
@@ -502,7 +483,6 @@ static void test_the_first_update_tells_what_the_store_held(void **state)
         .entries = entries,
     };
 
-    (void)state;
     raft_solo_destroy(solo);
     for (uint32_t i = 0; i < ARRAY_SIZE(entries); i++) { /* Two of them in front of it. */
         entries[i] = (struct raft_entry){.term = 3, .index = 5 + i};
@@ -526,32 +506,4 @@ static void test_the_first_update_tells_what_the_store_held(void **state)
     assert_int_equal(raft_last_index(solo->raft), 6);
     assert_int_equal(solo->update.appended_from, 0);
     raft_solo_destroy(solo);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_answer_comes_at_once_and_one_from_the_disk),
-        cmocka_unit_test(test_a_new_term_is_on_disk_before_the_answer),
-        cmocka_unit_test(test_only_what_is_verified_is_acknowledged),
-        cmocka_unit_test(test_an_old_leader_is_told_the_term),
-        cmocka_unit_test(test_a_refusal_names_where_they_may_agree),
-        cmocka_unit_test(test_a_conflicting_tail_is_replaced_in_one_write),
-        cmocka_unit_test(test_what_is_there_already_is_not_written_again),
-        cmocka_unit_test(test_a_write_that_was_overtaken_does_not_count),
-        cmocka_unit_test(test_a_disk_that_is_far_behind_is_not_believed_too_early),
-        cmocka_unit_test(test_what_is_committed_is_applied_when_it_is_on_disk),
-        cmocka_unit_test(test_commit_goes_no_further_than_what_is_verified),
-        cmocka_unit_test(test_what_no_leader_sends_is_dropped),
-        cmocka_unit_test(test_a_membership_counts_from_the_log_and_goes_with_it),
-        cmocka_unit_test(test_a_snapshot_replaces_a_log_that_is_another),
-        cmocka_unit_test(test_a_snapshot_keeps_the_tail_that_matches),
-        cmocka_unit_test(test_an_old_snapshot_changes_nothing),
-        cmocka_unit_test(test_a_snapshot_that_cannot_be_is_dropped),
-        cmocka_unit_test(test_a_snapshot_taken_leaves_some_entries_for_the_slow),
-        cmocka_unit_test(test_the_first_update_tells_what_the_store_held),
-        cmocka_unit_test(test_what_a_snapshot_replaces_is_not_applied_any_more),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

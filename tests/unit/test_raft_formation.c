@@ -15,9 +15,8 @@ static uint32_t count_in_a_cluster(const struct raft_cluster *cluster)
     return count;
 }
 
-static void test_all_listed_nodes_form_a_cluster_at_once(void **state)
+TEST(test_all_listed_nodes_form_a_cluster_at_once)
 {
-    (void)state;
     for (uint32_t count = 1; count <= 5; count++) {
         struct raft_cluster *cluster = raft_cluster_create(count, count);
         struct raft_cluster_node *leader;
@@ -35,12 +34,11 @@ static void test_all_listed_nodes_form_a_cluster_at_once(void **state)
     }
 }
 
-static void test_a_majority_waits_for_the_others_and_then_forms(void **state)
+TEST(test_a_majority_waits_for_the_others_and_then_forms)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 11);
     struct raft_cluster_node *leader;
 
-    (void)state;
     raft_cluster_start(&cluster->nodes[0]);
     raft_cluster_start(&cluster->nodes[1]);
     raft_cluster_run(cluster, 2900);
@@ -57,14 +55,13 @@ static void test_a_majority_waits_for_the_others_and_then_forms(void **state)
     raft_cluster_destroy(cluster);
 }
 
-static void test_a_seed_with_another_spelling_counts_once(void **state)
+TEST(test_a_seed_with_another_spelling_counts_once)
 {
     static const char *const spellings[] = {"A:1", "a.:1", "a:1"};
     struct raft_solo *solo =
         raft_solo_create_loaded(&(struct raft_loaded){.hard.incarnation = 1}, 2);
     uint64_t id = raft_solo_id(1);
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(spellings); i++) {
         struct raft_event event = {.kind = RAFT_EVENT_SEED_RENAMED, .member_id = id};
         uint32_t seeds = 0;
@@ -81,11 +78,10 @@ static void test_a_seed_with_another_spelling_counts_once(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_minority_never_forms(void **state)
+TEST(test_a_minority_never_forms)
 {
     struct raft_cluster *cluster = raft_cluster_create(4, 12);
 
-    (void)state;
     raft_cluster_start(&cluster->nodes[0]);
     raft_cluster_start(&cluster->nodes[1]); /* Two of four. */
     raft_cluster_run(cluster, 30000);
@@ -94,9 +90,8 @@ static void test_a_minority_never_forms(void **state)
 }
 
 /* One such node in the pair is enough, whether or not it has the smaller id. */
-static void test_a_node_that_waits_for_its_seeds_forms_only_with_all(void **state)
+TEST(test_a_node_that_waits_for_its_seeds_forms_only_with_all)
 {
-    (void)state;
     for (uint32_t waiting = 1; waiting <= 3; waiting++) {
         struct raft_cluster *cluster = raft_cluster_create(3, 11);
 
@@ -113,11 +108,10 @@ static void test_a_node_that_waits_for_its_seeds_forms_only_with_all(void **stat
     }
 }
 
-static void test_a_majority_forms_when_its_wait_for_the_seeds_is_over(void **state)
+TEST(test_a_majority_forms_when_its_wait_for_the_seeds_is_over)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 11);
 
-    (void)state;
     for (uint32_t i = 0; i < 2; i++) {
         cluster->nodes[i].seeds_awaited_until_ms = cluster->now_ms + 30000;
         raft_cluster_start(&cluster->nodes[i]);
@@ -141,9 +135,8 @@ static enum raft_proposal_result force(struct raft_cluster_node *node)
 }
 
 /* The first three list each other. The fourth was added later, and only the third lists it. */
-static void test_the_longest_list_is_waited_for(void **state)
+TEST(test_the_longest_list_is_waited_for)
 {
-    (void)state;
     for (uint32_t knows = 0; knows < 3; knows++) {
         struct raft_cluster *cluster = raft_cluster_create(3, 11);
 
@@ -159,9 +152,8 @@ static void test_the_longest_list_is_waited_for(void **state)
     }
 }
 
-static void test_one_forced_node_takes_the_waiting_ones_along(void **state)
+TEST(test_one_forced_node_takes_the_waiting_ones_along)
 {
-    (void)state;
     for (uint32_t asked = 0; asked < 2; asked++) {
         struct raft_cluster *cluster = raft_cluster_create(5, 11);
         struct raft_cluster_node *leader;
@@ -185,11 +177,10 @@ static void test_one_forced_node_takes_the_waiting_ones_along(void **state)
     }
 }
 
-static void test_two_nodes_that_are_forced_at_once_make_no_two_clusters(void **state)
+TEST(test_two_nodes_that_are_forced_at_once_make_no_two_clusters)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 11);
 
-    (void)state;
     start_waiting(&cluster->nodes[0]);
     start_waiting(&cluster->nodes[1]);
     raft_cluster_run(cluster, 10000);
@@ -202,9 +193,8 @@ static void test_two_nodes_that_are_forced_at_once_make_no_two_clusters(void **s
 }
 
 /* With either order of the ids, and whether or not the other one waits. */
-static void test_a_node_that_adopts_needs_only_a_majority(void **state)
+TEST(test_a_node_that_adopts_needs_only_a_majority)
 {
-    (void)state;
     for (uint32_t i = 0; i < 4; i++) {
         struct raft_cluster *cluster = raft_cluster_create(3, 11);
         struct raft_cluster_node *other = &cluster->nodes[1 - (i % 2)];
@@ -224,11 +214,10 @@ static void test_a_node_that_adopts_needs_only_a_majority(void **state)
 
 /* Each pair in turn, so that the smallest id is once among them and once not. */
 /* Their cluster went on without them, and may only be away for a moment. */
-static void test_who_only_joins_is_not_counted(void **state)
+TEST(test_who_only_joins_is_not_counted)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 11);
 
-    (void)state;
     cluster->nodes[0].joins_only = cluster->nodes[1].joins_only = true;
     raft_cluster_start(&cluster->nodes[0]);
     raft_cluster_start(&cluster->nodes[1]);
@@ -239,9 +228,8 @@ static void test_who_only_joins_is_not_counted(void **state)
     raft_cluster_destroy(cluster);
 }
 
-static void test_nobody_forms_while_two_have_the_same_claim(void **state)
+TEST(test_nobody_forms_while_two_have_the_same_claim)
 {
-    (void)state;
     for (uint32_t other = 0; other < 3; other++) {
         struct raft_cluster *cluster = raft_cluster_create(3, 16);
         struct raft_cluster_node *copy = &cluster->nodes[(other + 1) % 3];
@@ -269,9 +257,8 @@ static void test_nobody_forms_while_two_have_the_same_claim(void **state)
     }
 }
 
-static void test_nobody_forms_while_it_is_not_heard(void **state)
+TEST(test_nobody_forms_while_it_is_not_heard)
 {
-    (void)state;
     for (uint32_t from = 0; from < 2; from++) { /* Either way. */
         struct raft_cluster *cluster = raft_cluster_create(2, 13);
 
@@ -286,11 +273,10 @@ static void test_nobody_forms_while_it_is_not_heard(void **state)
 }
 
 /* Two nodes came back empty; the one that holds the data is reachable. */
-static void test_nobody_forms_while_somebody_holds_something(void **state)
+TEST(test_nobody_forms_while_somebody_holds_something)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 14);
 
-    (void)state;
     raft_cluster_start_all(cluster);
     assert_non_null(raft_cluster_run_to_leader(cluster, 2000));
     raft_cluster_run(cluster, 1000);
@@ -306,9 +292,8 @@ static void test_nobody_forms_while_somebody_holds_something(void **state)
 }
 
 /* A and B do not see each other, C sees both: there is one cluster, whoever forms it. */
-static void test_two_that_do_not_see_each_other_form_one_cluster(void **state)
+TEST(test_two_that_do_not_see_each_other_form_one_cluster)
 {
-    (void)state;
     for (uint32_t seed = 1; seed < 50; seed++) {
         struct raft_cluster *cluster = raft_cluster_create(3, seed);
         struct raft_cluster_node *leader;
@@ -333,12 +318,11 @@ static void test_two_that_do_not_see_each_other_form_one_cluster(void **state)
 }
 
 /* Formed, and lost before anybody had joined. */
-static void test_a_formation_that_leads_nowhere_is_given_up(void **state)
+TEST(test_a_formation_that_leads_nowhere_is_given_up)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 15);
     struct raft_cluster_node *maker = NULL;
 
-    (void)state;
     raft_cluster_start_all(cluster);
     while (maker == NULL) {
         raft_cluster_run(cluster, 1);
@@ -387,11 +371,10 @@ static bool maker_gives_up(uint64_t incarnation, uint64_t cluster_id, uint64_t s
     return given_up;
 }
 
-static void test_a_maker_gives_up_when_those_it_needs_are_gone(void **state)
+TEST(test_a_maker_gives_up_when_those_it_needs_are_gone)
 {
     const uint64_t same = raft_solo_incarnation(1);
 
-    (void)state;
     assert_false(maker_gives_up(same, 0, 20000)); /* It may still vote for us. */
     assert_false(maker_gives_up(same, SOLO_CLUSTER, 20000));
     assert_false(maker_gives_up(same + 1, 0, RAFT_FORM_WAIT_MS - 200));
@@ -423,9 +406,8 @@ static bool joiner_gives_up(uint64_t first_cluster, uint64_t second_cluster)
     return given_up;
 }
 
-static void test_who_joined_gives_up_when_nobody_else_is_there(void **state)
+TEST(test_who_joined_gives_up_when_nobody_else_is_there)
 {
-    (void)state;
     assert_true(joiner_gives_up(0, 0));
     assert_true(joiner_gives_up(0, SOLO_OTHER_CLUSTER));
     assert_false(joiner_gives_up(0, SOLO_CLUSTER));
@@ -434,13 +416,12 @@ static void test_who_joined_gives_up_when_nobody_else_is_there(void **state)
 
 /* --- Joining --- */
 
-static void test_an_empty_node_joins_who_knows_it(void **state)
+TEST(test_an_empty_node_joins_who_knows_it)
 {
     const struct raft_loaded loaded = {.hard = {.incarnation = raft_solo_incarnation(0)}};
     struct raft_solo *solo = raft_solo_create_loaded(&loaded, 2);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_PREVOTE, 2);
 
-    (void)state;
     message.last_term = 1;
     message.last_index = 1;
     raft_solo_receive(solo, &message);
@@ -460,31 +441,4 @@ static void test_an_empty_node_joins_who_knows_it(void **state)
     raft_solo_receive(solo, &message);
     assert_null(raft_solo_sent(solo, RAFT_VOTE_ANSWER, 1));
     raft_solo_destroy(solo);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_listed_nodes_form_a_cluster_at_once),
-        cmocka_unit_test(test_a_majority_waits_for_the_others_and_then_forms),
-        cmocka_unit_test(test_a_seed_with_another_spelling_counts_once),
-        cmocka_unit_test(test_a_minority_never_forms),
-        cmocka_unit_test(test_a_node_that_waits_for_its_seeds_forms_only_with_all),
-        cmocka_unit_test(test_a_majority_forms_when_its_wait_for_the_seeds_is_over),
-        cmocka_unit_test(test_the_longest_list_is_waited_for),
-        cmocka_unit_test(test_one_forced_node_takes_the_waiting_ones_along),
-        cmocka_unit_test(test_two_nodes_that_are_forced_at_once_make_no_two_clusters),
-        cmocka_unit_test(test_a_node_that_adopts_needs_only_a_majority),
-        cmocka_unit_test(test_who_only_joins_is_not_counted),
-        cmocka_unit_test(test_nobody_forms_while_two_have_the_same_claim),
-        cmocka_unit_test(test_nobody_forms_while_it_is_not_heard),
-        cmocka_unit_test(test_nobody_forms_while_somebody_holds_something),
-        cmocka_unit_test(test_two_that_do_not_see_each_other_form_one_cluster),
-        cmocka_unit_test(test_a_formation_that_leads_nowhere_is_given_up),
-        cmocka_unit_test(test_a_maker_gives_up_when_those_it_needs_are_gone),
-        cmocka_unit_test(test_who_joined_gives_up_when_nobody_else_is_there),
-        cmocka_unit_test(test_an_empty_node_joins_who_knows_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

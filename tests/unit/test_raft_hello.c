@@ -19,7 +19,7 @@ static void feed_link(struct raft_solo *solo, enum raft_event_kind kind, uint32_
 }
 
 /* How long a majority waits for the rest depends on the connections to them. */
-static void test_the_position_is_checked_by_a_majority_and_all_that_it_reaches(void **state)
+TEST(test_the_position_is_checked_by_a_majority_and_all_that_it_reaches)
 {
     static const struct {
         enum raft_event_kind links[2]; /* To members 3 and 4; TICK: it is still being opened. */
@@ -33,7 +33,6 @@ static void test_the_position_is_checked_by_a_majority_and_all_that_it_reaches(v
         {{RAFT_EVENT_PEER_FOUND, RAFT_EVENT_PEER_FOUND}, 900},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = raft_solo_create(5, 0, 2, NULL, 0);
 
@@ -53,11 +52,10 @@ static void test_the_position_is_checked_by_a_majority_and_all_that_it_reaches(v
     }
 }
 
-static void test_a_wait_ends_when_the_connection_is_lost(void **state)
+TEST(test_a_wait_ends_when_the_connection_is_lost)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
 
-    (void)state;
     feed_link(solo, RAFT_EVENT_PEER_FOUND, 2);
     receive_plain_answer(solo, 1);
     assert_false(raft_position_checked(solo->raft));
@@ -67,7 +65,7 @@ static void test_a_wait_ends_when_the_connection_is_lost(void **state)
 }
 
 /* Our log: the membership in term 1, then entries of the terms 1, 2 and 2. */
-static void test_a_restarted_node_learns_from_an_answer_what_is_decided(void **state)
+TEST(test_a_restarted_node_learns_from_an_answer_what_is_decided)
 {
     static const struct {
         const char *what;
@@ -89,7 +87,6 @@ static void test_a_restarted_node_learns_from_an_answer_what_is_decided(void **s
     };
     const uint64_t terms[] = {1, 2, 2};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = raft_solo_create(3, 0, 3, terms, ARRAY_SIZE(terms));
         struct raft_message answer = raft_solo_message(solo, 1, RAFT_HELLO_ANSWER, cases[i].term);
@@ -109,13 +106,12 @@ static void test_a_restarted_node_learns_from_an_answer_what_is_decided(void **s
 
 /* The first answer may come from a later term, and then tells nothing. The other node is not silent
  * afterwards, because it says HELLO itself. */
-static void test_a_voter_without_a_leader_asks_until_it_knows_what_is_decided(void **state)
+TEST(test_a_voter_without_a_leader_asks_until_it_knows_what_is_decided)
 {
     const uint64_t terms[] = {1, 2, 2};
     struct raft_solo *solo = raft_solo_create(3, 0, 3, terms, ARRAY_SIZE(terms));
     struct raft_message hello = raft_solo_message(solo, 1, RAFT_HELLO, 3);
 
-    (void)state;
     raft_solo_check_position(solo);
     raft_solo_tick(solo, 200);
     raft_solo_receive(solo, &hello);
@@ -126,7 +122,7 @@ static void test_a_voter_without_a_leader_asks_until_it_knows_what_is_decided(vo
     raft_solo_destroy(solo);
 }
 
-static void test_an_answer_names_the_newest_entry_that_both_can_have(void **state)
+TEST(test_an_answer_names_the_newest_entry_that_both_can_have)
 {
     static const struct {
         uint64_t last_index;
@@ -141,7 +137,6 @@ static void test_an_answer_names_the_newest_entry_that_both_can_have(void **stat
     };
     const uint64_t terms[] = {1, 2, 2};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = raft_solo_create(3, 0, 3, terms, ARRAY_SIZE(terms));
         struct raft_message hello = raft_solo_message(solo, 1, RAFT_HELLO, 3);
@@ -157,11 +152,10 @@ static void test_an_answer_names_the_newest_entry_that_both_can_have(void **stat
     }
 }
 
-static void test_the_position_is_checked_when_all_have_answered(void **state)
+TEST(test_the_position_is_checked_when_all_have_answered)
 {
     struct raft_solo *solo = raft_solo_create(3, 1, 2, NULL, 0);
 
-    (void)state;
     for (uint32_t i = 1; i <= 3; i++) {
         assert_false(raft_position_checked(solo->raft));
         receive_plain_answer(solo, i);
@@ -171,12 +165,11 @@ static void test_the_position_is_checked_when_all_have_answered(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_who_lost_its_memory_is_no_witness(void **state)
+TEST(test_who_lost_its_memory_is_no_witness)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_HELLO_ANSWER, 2);
 
-    (void)state;
     message.from_incarnation = 9999;
     raft_solo_receive(solo, &message);
     raft_solo_tick(solo, 20000);
@@ -186,12 +179,11 @@ static void test_who_lost_its_memory_is_no_witness(void **state)
 
 /* The membership in its log may be an old one, whose majority is gone for good. */
 /* The lease of a restarted primary may depend on it. */
-static void test_one_that_has_lost_its_store_is_not_waited_for(void **state)
+TEST(test_one_that_has_lost_its_store_is_not_waited_for)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_message message = raft_solo_message(solo, 2, RAFT_HELLO_ANSWER, 2);
 
-    (void)state;
     feed_link(solo, RAFT_EVENT_PEER_FOUND, 2);
     receive_plain_answer(solo, 1);
     assert_false(raft_position_checked(solo->raft));
@@ -201,12 +193,11 @@ static void test_one_that_has_lost_its_store_is_not_waited_for(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_in_the_end_one_whose_log_is_ahead_will_do(void **state)
+TEST(test_in_the_end_one_whose_log_is_ahead_will_do)
 {
     struct raft_solo *solo = raft_solo_create(5, 0, 2, NULL, 0);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_HELLO_ANSWER, 2);
 
-    (void)state;
     message.last_term = 2;
     message.last_index = 9;
     raft_solo_receive(solo, &message);
@@ -219,11 +210,10 @@ static void test_in_the_end_one_whose_log_is_ahead_will_do(void **state)
 
 /* --- HELLO and strangers --- */
 
-static void test_who_is_silent_is_greeted(void **state)
+TEST(test_who_is_silent_is_greeted)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
 
-    (void)state;
     assert_non_null(raft_solo_sent(solo, RAFT_HELLO, 1)); /* In the first step. */
     raft_solo_tick(solo, RAFT_HELLO_START_MS);
     assert_non_null(raft_solo_sent(solo, RAFT_HELLO, 1));
@@ -238,13 +228,12 @@ static void test_who_is_silent_is_greeted(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_strangers_are_those_who_speak_and_are_not_members(void **state)
+TEST(test_strangers_are_those_who_speak_and_are_not_members)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_stranger strangers[4];
     struct raft_message hello = raft_solo_message(solo, 7, RAFT_HELLO, 0);
 
-    (void)state;
     raft_solo_check_position(solo);
     assert_int_equal(raft_strangers(solo->raft, strangers, 4), 0);
     hello.cluster_id = 0;
@@ -273,14 +262,13 @@ static void test_strangers_are_those_who_speak_and_are_not_members(void **state)
 
 /* The daemon connects to strangers. Without that it could not answer a member that it does not
  * list. */
-static void test_a_node_without_a_cluster_knows_no_other_cluster(void **state)
+TEST(test_a_node_without_a_cluster_knows_no_other_cluster)
 {
     const struct raft_loaded loaded = {.hard = {.incarnation = raft_solo_incarnation(0)}};
     struct raft_solo *solo = raft_solo_create_loaded(&loaded, 1);
     struct raft_message hello = raft_solo_message(solo, 2, RAFT_HELLO, 0);
     struct raft_stranger strangers[4];
 
-    (void)state;
     hello.cluster_id = SOLO_CLUSTER;
     raft_solo_receive(solo, &hello);
     assert_int_equal(raft_strangers(solo->raft, strangers, 4), 1);
@@ -288,12 +276,11 @@ static void test_a_node_without_a_cluster_knows_no_other_cluster(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_hello_that_cannot_be_is_dropped(void **state)
+TEST(test_a_hello_that_cannot_be_is_dropped)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_message cases[5];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         cases[i] = raft_solo_message(solo, 7, RAFT_HELLO, 0);
     }
@@ -310,12 +297,11 @@ static void test_a_hello_that_cannot_be_is_dropped(void **state)
 }
 
 /* However many nodes say HELLO, the members keep their places. */
-static void test_strangers_are_bounded(void **state)
+TEST(test_strangers_are_bounded)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_stranger strangers[2 * RAFT_PEERS_MAX];
 
-    (void)state;
     raft_solo_check_position(solo);
     for (uint32_t i = 10; i < 10 + 2 * RAFT_PEERS_MAX; i++) {
         const struct raft_message hello = raft_solo_message(solo, i, RAFT_HELLO, 0);
@@ -328,12 +314,11 @@ static void test_strangers_are_bounded(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_who_is_taken_for_its_old_self_says_who_it_is(void **state)
+TEST(test_who_is_taken_for_its_old_self_says_who_it_is)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_APPEND, 2);
 
-    (void)state;
     raft_solo_check_position(solo);
     raft_solo_tick(solo, 500);
     message.to_incarnation--;
@@ -342,27 +327,4 @@ static void test_who_is_taken_for_its_old_self_says_who_it_is(void **state)
     raft_solo_receive(solo, &message);
     assert_null(raft_solo_sent(solo, RAFT_HELLO, 1)); /* But not each time. */
     raft_solo_destroy(solo);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_position_is_checked_by_a_majority_and_all_that_it_reaches),
-        cmocka_unit_test(test_a_wait_ends_when_the_connection_is_lost),
-        cmocka_unit_test(test_a_restarted_node_learns_from_an_answer_what_is_decided),
-        cmocka_unit_test(test_a_voter_without_a_leader_asks_until_it_knows_what_is_decided),
-        cmocka_unit_test(test_an_answer_names_the_newest_entry_that_both_can_have),
-        cmocka_unit_test(test_the_position_is_checked_when_all_have_answered),
-        cmocka_unit_test(test_who_lost_its_memory_is_no_witness),
-        cmocka_unit_test(test_one_that_has_lost_its_store_is_not_waited_for),
-        cmocka_unit_test(test_in_the_end_one_whose_log_is_ahead_will_do),
-        cmocka_unit_test(test_who_is_silent_is_greeted),
-        cmocka_unit_test(test_strangers_are_those_who_speak_and_are_not_members),
-        cmocka_unit_test(test_a_node_without_a_cluster_knows_no_other_cluster),
-        cmocka_unit_test(test_a_hello_that_cannot_be_is_dropped),
-        cmocka_unit_test(test_strangers_are_bounded),
-        cmocka_unit_test(test_who_is_taken_for_its_old_self_says_who_it_is),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

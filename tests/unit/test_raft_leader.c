@@ -27,12 +27,11 @@ static enum raft_proposal_result propose(struct raft_solo *solo, uint32_t size_b
     return solo->update.proposal;
 }
 
-static void test_a_term_opens_with_an_entry_that_leaves_before_it_is_on_disk(void **state)
+TEST(test_a_term_opens_with_an_entry_that_leaves_before_it_is_on_disk)
 {
     struct raft_solo *solo = leader();
     const struct raft_message *append = raft_solo_sent(solo, RAFT_APPEND, 1);
 
-    (void)state;
     assert_non_null(append);
     assert_false(append->after_persist);
     assert_int_equal(append->prev_index, 3);
@@ -46,11 +45,10 @@ static void test_a_term_opens_with_an_entry_that_leaves_before_it_is_on_disk(voi
     raft_solo_destroy(solo);
 }
 
-static void test_the_leader_counts_itself_when_its_disk_has_it(void **state)
+TEST(test_the_leader_counts_itself_when_its_disk_has_it)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_acknowledge(solo, 1, 4);
     assert_int_equal(raft_commit_index(solo->raft), 0);
     raft_solo_persisted(solo);
@@ -61,11 +59,10 @@ static void test_the_leader_counts_itself_when_its_disk_has_it(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_what_others_decide_is_applied_when_the_own_disk_has_it(void **state)
+TEST(test_what_others_decide_is_applied_when_the_own_disk_has_it)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_acknowledge(solo, 1, 4);
     raft_solo_acknowledge(solo, 2, 4);
     assert_int_equal(raft_commit_index(solo->raft), 4);
@@ -75,11 +72,10 @@ static void test_what_others_decide_is_applied_when_the_own_disk_has_it(void **s
     raft_solo_destroy(solo);
 }
 
-static void test_a_learner_is_not_counted(void **state)
+TEST(test_a_learner_is_not_counted)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_persisted(solo);
     raft_solo_acknowledge(solo, 3, 4);
     assert_int_equal(raft_commit_index(solo->raft), 0);
@@ -87,11 +83,10 @@ static void test_a_learner_is_not_counted(void **state)
 }
 
 /* Figure 8 of the Raft paper. */
-static void test_entries_of_older_terms_are_not_decided_by_counting(void **state)
+TEST(test_entries_of_older_terms_are_not_decided_by_counting)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_persisted(solo);
     raft_solo_acknowledge(solo, 1, 3);
     raft_solo_acknowledge(solo, 2, 3);
@@ -101,23 +96,21 @@ static void test_entries_of_older_terms_are_not_decided_by_counting(void **state
     raft_solo_destroy(solo);
 }
 
-static void test_what_cannot_be_is_not_counted(void **state)
+TEST(test_what_cannot_be_is_not_counted)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_persisted(solo);
     raft_solo_acknowledge(solo, 1, 5); /* More than we have. */
     assert_int_equal(raft_commit_index(solo->raft), 0);
     raft_solo_destroy(solo);
 }
 
-static void test_entries_follow_each_other_without_waiting(void **state)
+TEST(test_entries_follow_each_other_without_waiting)
 {
     struct raft_solo *solo = leader();
     const struct raft_message *append;
 
-    (void)state;
     raft_solo_acknowledge(solo, 1, 3);
     for (uint64_t i = 5; i < 10; i++) {
         assert_int_equal(propose(solo, 10), RAFT_PROPOSAL_TAKEN);
@@ -133,13 +126,12 @@ static void test_entries_follow_each_other_without_waiting(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_refusal_is_followed_by_a_step_back(void **state)
+TEST(test_a_refusal_is_followed_by_a_step_back)
 {
     struct raft_solo *solo = leader();
     struct raft_message refusal = raft_solo_message(solo, 1, RAFT_APPEND_ANSWER, 3);
     const struct raft_message *append = raft_solo_sent(solo, RAFT_APPEND, 1);
 
-    (void)state;
     refusal.round = append->round;
     refusal.hint_index = 2;
     refusal.hint_term = 1; /* Its entry 2 is older than ours, so they differ. */
@@ -155,12 +147,11 @@ static void test_a_refusal_is_followed_by_a_step_back(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_refusal_that_comes_late_is_no_step_back(void **state)
+TEST(test_a_refusal_that_comes_late_is_no_step_back)
 {
     struct raft_solo *solo = leader();
     struct raft_message refusal = raft_solo_message(solo, 1, RAFT_APPEND_ANSWER, 3);
 
-    (void)state;
     refusal.round = raft_solo_sent(solo, RAFT_APPEND, 1)->round;
     refusal.hint_index = 1;
     refusal.hint_term = 1;
@@ -174,12 +165,11 @@ static void test_a_refusal_that_comes_late_is_no_step_back(void **state)
 }
 
 /* A member that has lost what it acknowledged is asked with the heartbeats, not in a circle. */
-static void test_a_member_that_refuses_what_it_acknowledged_is_not_asked_in_a_circle(void **state)
+TEST(test_a_member_that_refuses_what_it_acknowledged_is_not_asked_in_a_circle)
 {
     struct raft_solo *solo = leader();
     uint32_t sent = 0;
 
-    (void)state;
     raft_solo_acknowledge(solo, 1, 4);
     for (uint32_t i = 0; i < 50; i++) {
         struct raft_message refusal = raft_solo_message(solo, 1, RAFT_APPEND_ANSWER, 3);
@@ -194,12 +184,11 @@ static void test_a_member_that_refuses_what_it_acknowledged_is_not_asked_in_a_ci
     raft_solo_destroy(solo);
 }
 
-static void test_a_higher_term_ends_the_leadership(void **state)
+TEST(test_a_higher_term_ends_the_leadership)
 {
     struct raft_solo *solo = leader();
     const struct raft_message answer = raft_solo_message(solo, 1, RAFT_APPEND_ANSWER, 9);
 
-    (void)state;
     raft_solo_receive(solo, &answer);
     assert_int_equal(raft_role(solo->raft), RAFT_FOLLOWER);
     assert_int_equal(raft_term(solo->raft), 9);
@@ -207,11 +196,10 @@ static void test_a_higher_term_ends_the_leadership(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_heartbeats_come_at_their_time_and_carry_no_entries(void **state)
+TEST(test_heartbeats_come_at_their_time_and_carry_no_entries)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_acknowledge(solo, 1, 3);
     raft_solo_tick(solo, 50);
     assert_null(raft_solo_sent(solo, RAFT_APPEND, 1));
@@ -231,22 +219,20 @@ static void test_heartbeats_come_at_their_time_and_carry_no_entries(void **state
     raft_solo_destroy(solo);
 }
 
-static void test_what_is_decided_is_told_at_once(void **state)
+TEST(test_what_is_decided_is_told_at_once)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_persisted(solo);
     raft_solo_acknowledge(solo, 1, 4);
     assert_int_equal(raft_solo_sent(solo, RAFT_APPEND, 1)->commit_index, 4);
     raft_solo_destroy(solo);
 }
 
-static void test_it_steps_down_when_a_majority_is_silent(void **state)
+TEST(test_it_steps_down_when_a_majority_is_silent)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_persisted(solo);
     for (uint32_t i = 0; i < 30; i++) {
         raft_solo_tick(solo, 100);
@@ -263,11 +249,10 @@ static void test_it_steps_down_when_a_majority_is_silent(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_it_steps_down_when_its_disk_hangs(void **state)
+TEST(test_it_steps_down_when_its_disk_hangs)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     for (uint32_t i = 0; i < 29; i++) {
         raft_solo_tick(solo, 100);
         raft_solo_acknowledge(solo, 1, 3);
@@ -288,12 +273,11 @@ static void lead_for(struct raft_solo *solo, uint64_t span_ms)
     }
 }
 
-static void test_a_disk_that_moves_does_not_hang(void **state)
+TEST(test_a_disk_that_moves_does_not_hang)
 {
     struct raft_solo *solo = leader();
     const uint64_t first = solo->persist_number;
 
-    (void)state;
     assert_int_equal(propose(solo, 1), RAFT_PROPOSAL_TAKEN);
     lead_for(solo, 2500);
     raft_solo_feed(
@@ -305,11 +289,10 @@ static void test_a_disk_that_moves_does_not_hang(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_hand_over_waits_for_the_slow_disk_of_the_next_leader(void **state)
+TEST(test_a_hand_over_waits_for_the_slow_disk_of_the_next_leader)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_persisted(solo);
     raft_solo_acknowledge(solo, 1, 4);
     assert_int_equal(propose(solo, 1), RAFT_PROPOSAL_TAKEN);
@@ -325,14 +308,13 @@ static void test_a_hand_over_waits_for_the_slow_disk_of_the_next_leader(void **s
     raft_solo_destroy(solo);
 }
 
-static void test_a_stuck_disk_costs_the_leadership_and_nothing_else(void **state)
+TEST(test_a_stuck_disk_costs_the_leadership_and_nothing_else)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 4);
     struct raft_cluster_node *first;
     struct raft_cluster_node *second;
     struct driver_result result;
 
-    (void)state;
     raft_cluster_start_all(cluster);
     first = raft_cluster_run_to_leader(cluster, 5000);
     assert_non_null(first);
@@ -349,14 +331,13 @@ static void test_a_stuck_disk_costs_the_leadership_and_nothing_else(void **state
     raft_cluster_destroy(cluster);
 }
 
-static void test_leadership_is_handed_over(void **state)
+TEST(test_leadership_is_handed_over)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 5);
     struct raft_cluster_node *first;
     struct raft_cluster_node *second;
     uint64_t begin_ms;
 
-    (void)state;
     raft_cluster_start_all(cluster);
     first = raft_cluster_run_to_leader(cluster, 5000);
     assert_non_null(first);
@@ -374,11 +355,10 @@ static void test_leadership_is_handed_over(void **state)
     raft_cluster_destroy(cluster);
 }
 
-static void test_a_hand_over_that_fails_is_given_up(void **state)
+TEST(test_a_hand_over_that_fails_is_given_up)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_persisted(solo);
     raft_solo_acknowledge(solo, 1, 4);
     raft_solo_feed(
@@ -394,12 +374,11 @@ static void test_a_hand_over_that_fails_is_given_up(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_only_another_voter_can_be_handed_to(void **state)
+TEST(test_only_another_voter_can_be_handed_to)
 {
     struct raft_solo *solo = leader();
     const uint64_t ids[] = {raft_solo_id(0), raft_solo_id(3), raft_solo_id(9)};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(ids); i++) {
         raft_solo_feed(solo, (struct raft_event){.kind = RAFT_EVENT_TRANSFER, .member_id = ids[i]});
         assert_int_equal(solo->update.proposal, RAFT_PROPOSAL_INVALID);
@@ -407,11 +386,10 @@ static void test_only_another_voter_can_be_handed_to(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_who_has_caught_up_is_told_to_campaign(void **state)
+TEST(test_who_has_caught_up_is_told_to_campaign)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_feed(
         solo, (struct raft_event){.kind = RAFT_EVENT_TRANSFER, .member_id = raft_solo_id(1)});
     assert_null(raft_solo_sent(solo, RAFT_TIMEOUT_NOW, 1));
@@ -420,12 +398,11 @@ static void test_who_has_caught_up_is_told_to_campaign(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_full_log_takes_no_data_but_what_must_fit(void **state)
+TEST(test_a_full_log_takes_no_data_but_what_must_fit)
 {
     struct raft_solo *solo = leader();
     uint32_t taken = 0;
 
-    (void)state;
     raft_solo_persisted(solo);
     assert_int_equal(propose(solo, RAFT_ENTRY_BYTES_MAX + 1), RAFT_PROPOSAL_INVALID);
     while (propose(solo, 10) == RAFT_PROPOSAL_TAKEN) {
@@ -449,11 +426,10 @@ static void test_a_full_log_takes_no_data_but_what_must_fit(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_large_entries_fill_the_log_by_their_bytes(void **state)
+TEST(test_large_entries_fill_the_log_by_their_bytes)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     while (propose(solo, RAFT_ENTRY_BYTES_MAX) == RAFT_PROPOSAL_TAKEN) {
         assert_true(raft_log_bytes(solo->raft) + RAFT_SPARE_BYTES <= RAFT_LOG_BYTES_MAX);
     }
@@ -462,13 +438,12 @@ static void test_large_entries_fill_the_log_by_their_bytes(void **state)
 }
 
 /* A long log goes out in batches that are bounded in number and bytes. */
-static void test_a_late_follower_gets_all_in_batches(void **state)
+TEST(test_a_late_follower_gets_all_in_batches)
 {
     struct raft_solo *solo = leader();
     struct raft_message answer = raft_solo_message(solo, 1, RAFT_APPEND_ANSWER, 3);
     uint64_t reached = 3;
 
-    (void)state;
     for (uint32_t i = 0; i < 300; i++) {
         assert_int_equal(propose(solo, 2000), RAFT_PROPOSAL_TAKEN);
     }
@@ -518,13 +493,12 @@ static void refuse_all(struct raft_solo *solo)
     raft_solo_receive(solo, &refusal);
 }
 
-static void test_who_is_too_far_behind_gets_a_snapshot(void **state)
+TEST(test_who_is_too_far_behind_gets_a_snapshot)
 {
     struct raft_solo *solo = leader();
     const struct raft_message *snapshot;
     struct raft_message answer;
 
-    (void)state;
     compact_all(solo);
     refuse_all(solo);
     snapshot = raft_solo_sent(solo, RAFT_SNAPSHOT, 2);
@@ -553,11 +527,10 @@ static void test_who_is_too_far_behind_gets_a_snapshot(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_slightly_late_follower_needs_no_snapshot(void **state)
+TEST(test_a_slightly_late_follower_needs_no_snapshot)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_acknowledge(solo, 2, 4);
     compact_all(solo);
     assert_int_equal(raft_first_index(solo->raft), 204 + 1 - RAFT_TRAILING_ENTRIES);
@@ -566,11 +539,10 @@ static void test_a_slightly_late_follower_needs_no_snapshot(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_after_a_broken_connection_it_begins_with_what_surely_arrived(void **state)
+TEST(test_after_a_broken_connection_it_begins_with_what_surely_arrived)
 {
     struct raft_solo *solo = leader();
 
-    (void)state;
     raft_solo_acknowledge(solo, 1, 4);
     assert_int_equal(propose(solo, 1), RAFT_PROPOSAL_TAKEN);
     raft_solo_feed(
@@ -584,12 +556,11 @@ static void test_after_a_broken_connection_it_begins_with_what_surely_arrived(vo
     raft_solo_destroy(solo);
 }
 
-static void test_what_is_known_of_members_can_be_seen(void **state)
+TEST(test_what_is_known_of_members_can_be_seen)
 {
     struct raft_solo *solo = leader();
     struct raft_peer_view view;
 
-    (void)state;
     raft_solo_persisted(solo);
     assert_true(raft_peer_view(solo->raft, raft_solo_id(1), &view));
     assert_int_equal(view.heard_ms, 0);
@@ -605,12 +576,11 @@ static void test_what_is_known_of_members_can_be_seen(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_others_are_told_what_each_has(void **state)
+TEST(test_others_are_told_what_each_has)
 {
     struct raft_solo *solo = leader();
     const struct raft_message *append;
 
-    (void)state;
     raft_solo_persisted(solo);
     raft_solo_acknowledge(solo, 1, 4);
     append = raft_solo_sent(solo, RAFT_APPEND, 2);
@@ -626,42 +596,4 @@ static void test_others_are_told_what_each_has(void **state)
     raft_solo_tick(solo, 101);
     assert_int_equal(raft_solo_sent(solo, RAFT_APPEND, 2)->seen_count, 4);
     raft_solo_destroy(solo);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_term_opens_with_an_entry_that_leaves_before_it_is_on_disk),
-        cmocka_unit_test(test_the_leader_counts_itself_when_its_disk_has_it),
-        cmocka_unit_test(test_what_others_decide_is_applied_when_the_own_disk_has_it),
-        cmocka_unit_test(test_a_learner_is_not_counted),
-        cmocka_unit_test(test_entries_of_older_terms_are_not_decided_by_counting),
-        cmocka_unit_test(test_what_cannot_be_is_not_counted),
-        cmocka_unit_test(test_entries_follow_each_other_without_waiting),
-        cmocka_unit_test(test_a_refusal_is_followed_by_a_step_back),
-        cmocka_unit_test(test_a_member_that_refuses_what_it_acknowledged_is_not_asked_in_a_circle),
-        cmocka_unit_test(test_a_higher_term_ends_the_leadership),
-        cmocka_unit_test(test_heartbeats_come_at_their_time_and_carry_no_entries),
-        cmocka_unit_test(test_what_is_decided_is_told_at_once),
-        cmocka_unit_test(test_it_steps_down_when_a_majority_is_silent),
-        cmocka_unit_test(test_it_steps_down_when_its_disk_hangs),
-        cmocka_unit_test(test_a_disk_that_moves_does_not_hang),
-        cmocka_unit_test(test_a_hand_over_waits_for_the_slow_disk_of_the_next_leader),
-        cmocka_unit_test(test_a_stuck_disk_costs_the_leadership_and_nothing_else),
-        cmocka_unit_test(test_leadership_is_handed_over),
-        cmocka_unit_test(test_a_hand_over_that_fails_is_given_up),
-        cmocka_unit_test(test_only_another_voter_can_be_handed_to),
-        cmocka_unit_test(test_who_has_caught_up_is_told_to_campaign),
-        cmocka_unit_test(test_a_full_log_takes_no_data_but_what_must_fit),
-        cmocka_unit_test(test_large_entries_fill_the_log_by_their_bytes),
-        cmocka_unit_test(test_a_late_follower_gets_all_in_batches),
-        cmocka_unit_test(test_who_is_too_far_behind_gets_a_snapshot),
-        cmocka_unit_test(test_a_slightly_late_follower_needs_no_snapshot),
-        cmocka_unit_test(test_after_a_broken_connection_it_begins_with_what_surely_arrived),
-        cmocka_unit_test(test_what_is_known_of_members_can_be_seen),
-        cmocka_unit_test(test_others_are_told_what_each_has),
-        cmocka_unit_test(test_a_refusal_that_comes_late_is_no_step_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

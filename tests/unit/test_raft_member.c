@@ -60,12 +60,11 @@ static enum raft_member_kind kind_of(const struct raft_solo *solo, uint32_t i)
 }
 
 /* Without this rule two changes made by two leaders may have no voter in common. */
-static void test_no_change_before_an_entry_of_the_own_term_is_committed(void **state)
+TEST(test_no_change_before_an_entry_of_the_own_term_is_committed)
 {
     struct raft_solo *solo = raft_solo_create(3, 1, 2, NULL, 0);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_APPEND, 2);
 
-    (void)state;
     /* The membership is committed, and known to be. */
     message.prev_term = 1;
     message.prev_index = 1;
@@ -82,11 +81,10 @@ static void test_no_change_before_an_entry_of_the_own_term_is_committed(void **s
     raft_solo_destroy(solo);
 }
 
-static void test_changes_are_made_one_at_a_time(void **state)
+TEST(test_changes_are_made_one_at_a_time)
 {
     struct raft_solo *solo = leader(3, 0);
 
-    (void)state;
     assert_int_equal(add(solo, raft_solo_member(7, RAFT_MEMBER_VOTER)), RAFT_PROPOSAL_TAKEN);
     assert_int_equal(raft_config(solo->raft)->count, 4); /* In effect at once. */
     assert_int_equal(kind_of(solo, 7), RAFT_MEMBER_LEARNER);
@@ -101,24 +99,22 @@ static void test_changes_are_made_one_at_a_time(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_only_a_leader_changes_the_membership(void **state)
+TEST(test_only_a_leader_changes_the_membership)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
 
-    (void)state;
     assert_int_equal(add(solo, raft_solo_member(7, RAFT_MEMBER_LEARNER)), RAFT_PROPOSAL_NOT_LEADER);
     assert_int_equal(request(solo, RAFT_EVENT_REMOVE, 1), RAFT_PROPOSAL_NOT_LEADER);
     assert_int_equal(request(solo, RAFT_EVENT_PROMOTE, 1), RAFT_PROPOSAL_NOT_LEADER);
     raft_solo_destroy(solo);
 }
 
-static void test_a_new_incarnation_takes_the_place_of_the_voter_it_was(void **state)
+TEST(test_a_new_incarnation_takes_the_place_of_the_voter_it_was)
 {
     struct raft_solo *solo = leader(3, 0);
     struct raft_member member = raft_solo_member(1, RAFT_MEMBER_LEARNER);
     struct raft_message answer;
 
-    (void)state;
     assert_int_equal(add(solo, member), RAFT_PROPOSAL_INVALID); /* It is one already. */
     member.incarnation = 5555;
     assert_int_equal(add(solo, member), RAFT_PROPOSAL_TAKEN);
@@ -146,14 +142,13 @@ static void test_a_new_incarnation_takes_the_place_of_the_voter_it_was(void **st
 }
 
 /* Else the next leader would bring the lost store back into the membership. */
-static void test_what_a_store_said_is_forgotten_when_another_takes_its_place(void **state)
+TEST(test_what_a_store_said_is_forgotten_when_another_takes_its_place)
 {
     struct raft_solo *solo = leader(3, 0);
     struct raft_message hello = raft_solo_message(solo, 1, RAFT_HELLO, 0);
     struct raft_member member = raft_solo_member(1, RAFT_MEMBER_LEARNER);
     struct raft_stranger strangers[4];
 
-    (void)state;
     raft_solo_receive(solo, &hello);
     member.incarnation = 5555;
     assert_int_equal(add(solo, member), RAFT_PROPOSAL_TAKEN);
@@ -161,12 +156,11 @@ static void test_what_a_store_said_is_forgotten_when_another_takes_its_place(voi
     raft_solo_destroy(solo);
 }
 
-static void test_what_is_no_member_is_not_added(void **state)
+TEST(test_what_is_no_member_is_not_added)
 {
     struct raft_solo *solo = leader(3, 0);
     struct raft_member cases[5];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         cases[i] = raft_solo_member(7, RAFT_MEMBER_LEARNER);
     }
@@ -182,11 +176,10 @@ static void test_what_is_no_member_is_not_added(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_who_has_not_caught_up_or_is_silent_is_not_promoted(void **state)
+TEST(test_who_has_not_caught_up_or_is_silent_is_not_promoted)
 {
     struct raft_solo *solo = fresh_leader(3, 1);
 
-    (void)state;
     raft_solo_acknowledge(solo, 1, 2);
     raft_solo_acknowledge(solo, 2, 2);
     assert_int_equal(request(solo, RAFT_EVENT_PROMOTE, 3), RAFT_PROPOSAL_INVALID);
@@ -205,32 +198,29 @@ static void test_who_has_not_caught_up_or_is_silent_is_not_promoted(void **state
     raft_solo_destroy(solo);
 }
 
-static void test_there_are_bounds(void **state)
+TEST(test_there_are_bounds)
 {
     struct raft_solo *solo = leader(RAFT_VOTERS_MAX, RAFT_MEMBERS_MAX - RAFT_VOTERS_MAX);
 
-    (void)state;
     assert_int_equal(add(solo, raft_solo_member(20, RAFT_MEMBER_LEARNER)), RAFT_PROPOSAL_INVALID);
     assert_int_equal(request(solo, RAFT_EVENT_PROMOTE, RAFT_VOTERS_MAX), RAFT_PROPOSAL_INVALID);
     raft_solo_destroy(solo);
 }
 
-static void test_the_last_voter_stays(void **state)
+TEST(test_the_last_voter_stays)
 {
     struct raft_solo *solo = leader(1, 1);
 
-    (void)state;
     assert_int_equal(request(solo, RAFT_EVENT_REMOVE, 0), RAFT_PROPOSAL_INVALID);
     assert_int_equal(request(solo, RAFT_EVENT_REMOVE, 9), RAFT_PROPOSAL_INVALID);
     assert_int_equal(request(solo, RAFT_EVENT_REMOVE, 1), RAFT_PROPOSAL_TAKEN);
     raft_solo_destroy(solo);
 }
 
-static void test_who_removes_itself_leads_until_that_is_decided(void **state)
+TEST(test_who_removes_itself_leads_until_that_is_decided)
 {
     struct raft_solo *solo = leader(3, 0);
 
-    (void)state;
     assert_int_equal(request(solo, RAFT_EVENT_REMOVE, 0), RAFT_PROPOSAL_TAKEN);
     raft_solo_persisted(solo);
     raft_solo_acknowledge(solo, 1, raft_last_index(solo->raft));
@@ -248,14 +238,13 @@ static void test_who_removes_itself_leads_until_that_is_decided(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_wiped_member_comes_back_as_a_learner_and_a_voter(void **state)
+TEST(test_a_wiped_member_comes_back_as_a_learner_and_a_voter)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 6);
     struct raft_cluster_node *leader_node;
     struct raft_cluster_node *node;
     uint64_t old_incarnation;
 
-    (void)state;
     cluster->admits = true;
     raft_cluster_start_all(cluster);
     leader_node = raft_cluster_run_to_leader(cluster, 5000);
@@ -302,9 +291,8 @@ static struct raft_cluster_node *call_in_vain(struct raft_cluster *cluster)
     return node;
 }
 
-static void test_who_was_called_in_by_a_lost_leader_is_called_in_again(void **state)
+TEST(test_who_was_called_in_by_a_lost_leader_is_called_in_again)
 {
-    (void)state;
     for (uint32_t restarted = 0; restarted < 2; restarted++) {
         struct raft_cluster *cluster = raft_cluster_create(5, 8);
         struct raft_cluster_node *node;
@@ -338,13 +326,12 @@ static struct raft_cluster_node *lead_three(struct raft_cluster *cluster, uint64
 }
 
 /* Its HELLO, from when it had nothing, is still fresh then. */
-static void test_who_is_removed_soon_after_the_cluster_was_formed_stays_out(void **state)
+TEST(test_who_is_removed_soon_after_the_cluster_was_formed_stays_out)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 9);
     struct raft_cluster_node *leader = lead_three(cluster, 200);
     struct raft_cluster_node *node = &cluster->nodes[(leader->number + 1) % 3];
 
-    (void)state;
     raft_cluster_crash(node);
     cluster->admits = true;
     assert_int_equal(
@@ -355,13 +342,12 @@ static void test_who_is_removed_soon_after_the_cluster_was_formed_stays_out(void
 }
 
 /* It had a vote: nobody but its operator can say that it may come back. */
-static void test_who_was_removed_stays_out(void **state)
+TEST(test_who_was_removed_stays_out)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 9);
     struct raft_cluster_node *leader = lead_three(cluster, 1000);
     struct raft_cluster_node *node = &cluster->nodes[(leader->number + 1) % 3];
 
-    (void)state;
     assert_int_equal(
         raft_cluster_request(leader, RAFT_EVENT_REMOVE, node->id).proposal, RAFT_PROPOSAL_TAKEN);
     raft_cluster_run(cluster, 4000);
@@ -375,13 +361,12 @@ static void test_who_was_removed_stays_out(void **state)
     raft_cluster_destroy(cluster);
 }
 
-static void test_a_fourth_node_joins_and_one_of_the_old_leaves(void **state)
+TEST(test_a_fourth_node_joins_and_one_of_the_old_leaves)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 7);
     struct raft_cluster_node *leader_node;
     struct raft_cluster_node *node;
 
-    (void)state;
     cluster->snapshot_each = 10; /* So that it joins by a snapshot. */
     raft_cluster_start_all(cluster);
     leader_node = raft_cluster_run_to_leader(cluster, 5000);
@@ -409,11 +394,10 @@ static void test_a_fourth_node_joins_and_one_of_the_old_leaves(void **state)
     raft_cluster_destroy(cluster);
 }
 
-static void test_a_vote_is_taken_only_from_another_voter(void **state)
+TEST(test_a_vote_is_taken_only_from_another_voter)
 {
     struct raft_solo *solo = leader(3, 1);
 
-    (void)state;
     assert_int_equal(request(solo, RAFT_EVENT_DEMOTE, 0), RAFT_PROPOSAL_INVALID);
     assert_int_equal(request(solo, RAFT_EVENT_DEMOTE, 3), RAFT_PROPOSAL_INVALID);
     assert_int_equal(request(solo, RAFT_EVENT_DEMOTE, 9), RAFT_PROPOSAL_INVALID);
@@ -425,13 +409,12 @@ static void test_a_vote_is_taken_only_from_another_voter(void **state)
 }
 
 /* The leader sends while its own disk writes, and then the power is cut. */
-static void test_a_vote_that_was_half_taken_stops_no_election(void **state)
+TEST(test_a_vote_that_was_half_taken_stops_no_election)
 {
     struct raft_cluster *cluster = raft_cluster_create(2, 5);
     struct raft_cluster_node *leader_node;
     struct raft_cluster_node *other;
 
-    (void)state;
     raft_cluster_start_all(cluster);
     leader_node = raft_cluster_run_to_leader(cluster, 10000);
     assert_non_null(leader_node);
@@ -453,14 +436,13 @@ static void test_a_vote_that_was_half_taken_stops_no_election(void **state)
     raft_cluster_destroy(cluster);
 }
 
-static void test_those_that_lost_their_votes_elect_nobody(void **state)
+TEST(test_those_that_lost_their_votes_elect_nobody)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 5);
     struct raft_cluster_node *last;
     struct raft_cluster_node *first;
     struct raft_cluster_node *second;
 
-    (void)state;
     cluster->admits = false;
     raft_cluster_start_all(cluster);
     last = raft_cluster_run_to_leader(cluster, 10000);
@@ -490,7 +472,7 @@ static void test_those_that_lost_their_votes_elect_nobody(void **state)
     raft_cluster_destroy(cluster);
 }
 
-static void test_an_absent_node_gets_a_vote_only_if_a_majority_remains(void **state)
+TEST(test_an_absent_node_gets_a_vote_only_if_a_majority_remains)
 {
     static const struct {
         uint32_t voters;
@@ -505,7 +487,6 @@ static void test_an_absent_node_gets_a_vote_only_if_a_majority_remains(void **st
         {5, 3, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = fresh_leader(cases[i].voters, 1);
 
@@ -535,12 +516,11 @@ static void change(
 }
 
 /* Rule 40. */
-static void test_a_node_votes_before_it_knows_that_its_vote_is_back(void **state)
+TEST(test_a_node_votes_before_it_knows_that_its_vote_is_back)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 5);
     struct raft_cluster_node *last = lead_three(cluster, 1000);
 
-    (void)state;
     change(last, RAFT_EVENT_DEMOTE, 2);
     assert_false(raft_is_voter(after(last, 2)->raft));
     raft_cluster_crash(after(last, 2));
@@ -554,14 +534,13 @@ static void test_a_node_votes_before_it_knows_that_its_vote_is_back(void **state
 
 /* A node gets the entry that takes its vote only when that is decided. So it can apply its log up
  * to there without a leader, and knows the members. */
-static void test_a_node_learns_of_its_lost_vote_although_more_changes_follow(void **state)
+TEST(test_a_node_learns_of_its_lost_vote_although_more_changes_follow)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 5);
     struct raft_cluster_node *last = lead_three(cluster, 1000);
     struct raft_cluster_node *first = after(last, 1);
     uint64_t taken_index;
 
-    (void)state;
     change(last, RAFT_EVENT_DEMOTE, 1);
     taken_index = raft_last_index(last->raft);
     change(last, RAFT_EVENT_DEMOTE, 2);
@@ -573,33 +552,4 @@ static void test_a_node_learns_of_its_lost_vote_although_more_changes_follow(voi
     raft_cluster_run(cluster, 1000);
     assert_int_equal(raft_commit_index(first->raft), taken_index);
     raft_cluster_destroy(cluster);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_no_change_before_an_entry_of_the_own_term_is_committed),
-        cmocka_unit_test(test_changes_are_made_one_at_a_time),
-        cmocka_unit_test(test_only_a_leader_changes_the_membership),
-        cmocka_unit_test(test_a_new_incarnation_takes_the_place_of_the_voter_it_was),
-        cmocka_unit_test(test_what_a_store_said_is_forgotten_when_another_takes_its_place),
-        cmocka_unit_test(test_what_is_no_member_is_not_added),
-        cmocka_unit_test(test_who_has_not_caught_up_or_is_silent_is_not_promoted),
-        cmocka_unit_test(test_there_are_bounds),
-        cmocka_unit_test(test_the_last_voter_stays),
-        cmocka_unit_test(test_who_removes_itself_leads_until_that_is_decided),
-        cmocka_unit_test(test_a_wiped_member_comes_back_as_a_learner_and_a_voter),
-        cmocka_unit_test(test_who_was_called_in_by_a_lost_leader_is_called_in_again),
-        cmocka_unit_test(test_who_is_removed_soon_after_the_cluster_was_formed_stays_out),
-        cmocka_unit_test(test_who_was_removed_stays_out),
-        cmocka_unit_test(test_a_fourth_node_joins_and_one_of_the_old_leaves),
-        cmocka_unit_test(test_a_vote_is_taken_only_from_another_voter),
-        cmocka_unit_test(test_a_vote_that_was_half_taken_stops_no_election),
-        cmocka_unit_test(test_those_that_lost_their_votes_elect_nobody),
-        cmocka_unit_test(test_an_absent_node_gets_a_vote_only_if_a_majority_remains),
-        cmocka_unit_test(test_a_node_votes_before_it_knows_that_its_vote_is_back),
-        cmocka_unit_test(test_a_node_learns_of_its_lost_vote_although_more_changes_follow),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

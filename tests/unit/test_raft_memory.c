@@ -16,7 +16,7 @@ static struct raft_message remembers(
     return message;
 }
 
-static void test_a_store_that_shows_less_is_found_out(void **state)
+TEST(test_a_store_that_shows_less_is_found_out)
 {
     static const uint64_t terms[] = {2, 2};
     static const struct {
@@ -35,7 +35,6 @@ static void test_a_store_that_shows_less_is_found_out(void **state)
         {0, 0, 0, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = raft_solo_create(3, 0, 2, terms, 2);
         const struct raft_message message =
@@ -53,7 +52,7 @@ static void test_a_store_that_shows_less_is_found_out(void **state)
     }
 }
 
-static void test_a_store_that_shows_less_than_its_mark_does_nothing_at_all(void **state)
+TEST(test_a_store_that_shows_less_than_its_mark_does_nothing_at_all)
 {
     static const uint64_t terms[] = {2, 2};
     static const struct {
@@ -70,7 +69,6 @@ static void test_a_store_that_shows_less_than_its_mark_does_nothing_at_all(void 
         {{7777, 9, 9, 9}, false}, /* Of a store that was set aside. */
     };
 
-    (void)state;
     assert_int_equal(raft_solo_incarnation(0), 1000);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = raft_solo_create_marked(3, 0, 2, terms, 2, &cases[i].mark);
@@ -84,12 +82,11 @@ static void test_a_store_that_shows_less_than_its_mark_does_nothing_at_all(void 
 }
 
 /* Its membership may be that of a time before the others joined. */
-static void test_the_mark_is_believed_by_a_single_voter_too(void **state)
+TEST(test_the_mark_is_believed_by_a_single_voter_too)
 {
     const struct raft_memory mark = {raft_solo_incarnation(0), 3, 1, 1};
     struct raft_solo *solo = raft_solo_create_marked(1, 0, 2, NULL, 0, &mark);
 
-    (void)state;
     assert_true(solo->update.lost_memory);
     raft_solo_destroy(solo);
 }
@@ -106,14 +103,13 @@ static void assert_mark(
     assert_int_equal(mark->entry_term, entry_term);
 }
 
-static void test_a_persist_marks_what_its_answers_will_say(void **state)
+TEST(test_a_persist_marks_what_its_answers_will_say)
 {
     static const uint64_t terms[] = {2, 2};
     const struct raft_memory loaded = {raft_solo_incarnation(0), 2, 3, 2};
     struct raft_solo *solo = raft_solo_create_marked(3, 0, 2, terms, 2, &loaded);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_APPEND, 2);
 
-    (void)state;
     raft_solo_check_position(solo);
     message.prev_index = 1;
     message.prev_term = 1;
@@ -142,12 +138,11 @@ static void test_a_persist_marks_what_its_answers_will_say(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_what_is_said_to_another_is_not_about_us(void **state)
+TEST(test_what_is_said_to_another_is_not_about_us)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_message message = remembers(solo, 1, 9, 9, 9);
 
-    (void)state;
     message.to_incarnation++;
     raft_solo_receive(solo, &message);
     assert_false(solo->update.lost_memory);
@@ -158,34 +153,31 @@ static void test_what_is_said_to_another_is_not_about_us(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_single_member_goes_on_with_what_it_has(void **state)
+TEST(test_a_single_member_goes_on_with_what_it_has)
 {
     struct raft_solo *solo = raft_solo_create(1, 0, 2, NULL, 0);
 
-    (void)state;
     assert_true(raft_position_checked(solo->raft));
     raft_solo_destroy(solo);
 }
 
 /* Its machine may be a copy from a time when the others had left, and they may vote by now. */
-static void test_a_single_voter_believes_its_learners(void **state)
+TEST(test_a_single_voter_believes_its_learners)
 {
     struct raft_solo *solo = raft_solo_create(1, 1, 2, NULL, 0);
     const struct raft_message message = remembers(solo, 1, 9, 9, 9);
 
-    (void)state;
     assert_false(raft_position_checked(solo->raft));
     raft_solo_receive(solo, &message);
     assert_true(solo->update.lost_memory);
     raft_solo_destroy(solo);
 }
 
-static void test_a_single_voter_that_finds_a_newer_term_in_a_log_is_an_old_copy(void **state)
+TEST(test_a_single_voter_that_finds_a_newer_term_in_a_log_is_an_old_copy)
 {
     struct raft_solo *solo = raft_solo_create(1, 1, 2, NULL, 0);
     struct raft_message message = remembers(solo, 1, 0, 0, 0);
 
-    (void)state;
     message.last_index = 2; /* It may have sent this entry before its own disk had it. */
     message.last_term = 2;
     raft_solo_receive(solo, &message);
@@ -196,11 +188,10 @@ static void test_a_single_voter_that_finds_a_newer_term_in_a_log_is_an_old_copy(
     raft_solo_destroy(solo);
 }
 
-static void test_a_single_voter_does_not_wait_for_learners_that_are_down(void **state)
+TEST(test_a_single_voter_does_not_wait_for_learners_that_are_down)
 {
     struct raft_solo *solo = raft_solo_create(1, 1, 2, NULL, 0);
 
-    (void)state;
     raft_solo_feed(
         solo, (struct raft_event){.kind = RAFT_EVENT_PEER_LOST, .member_id = raft_solo_id(1)});
     assert_true(raft_position_checked(solo->raft));
@@ -216,12 +207,11 @@ static const struct raft_message *ask_memory(struct raft_solo *solo, uint32_t fr
     return raft_solo_sent(solo, RAFT_HELLO_ANSWER, from);
 }
 
-static void test_a_leader_remembers_what_was_acknowledged(void **state)
+TEST(test_a_leader_remembers_what_was_acknowledged)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_message hello;
 
-    (void)state;
     raft_solo_elect(solo);
     raft_solo_acknowledge(solo, 1, 2);
     assert_int_equal(ask_memory(solo, 1)->seen_term, 3);
@@ -236,12 +226,11 @@ static void test_a_leader_remembers_what_was_acknowledged(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_follower_remembers_what_the_leader_tells(void **state)
+TEST(test_a_follower_remembers_what_the_leader_tells)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_APPEND, 3);
 
-    (void)state;
     raft_solo_check_position(solo);
     message.prev_index = 1;
     message.prev_term = 1;
@@ -261,12 +250,11 @@ static void test_a_follower_remembers_what_the_leader_tells(void **state)
 }
 
 /* 0 is what a leader knows of a member that has not answered it. */
-static void test_no_answer_is_no_acknowledgement(void **state)
+TEST(test_no_answer_is_no_acknowledgement)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_APPEND, 3);
 
-    (void)state;
     message.prev_index = 1;
     message.prev_term = 1;
     message.seen_count = 1;
@@ -277,12 +265,11 @@ static void test_no_answer_is_no_acknowledgement(void **state)
 }
 
 /* What a leader that does not know the newest membership says may be of who a member was before. */
-static void test_a_list_of_an_older_membership_is_not_believed(void **state)
+TEST(test_a_list_of_an_older_membership_is_not_believed)
 {
     struct raft_solo *solo = raft_solo_create(3, 0, 2, NULL, 0);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_APPEND, 3);
 
-    (void)state;
     message.seen_count = 1;
     message.seen_ids[0] = raft_solo_id(2);
     message.seen_indexes[0] = 1;
@@ -296,13 +283,12 @@ static void test_a_list_of_an_older_membership_is_not_believed(void **state)
 }
 
 /* The leader of the term has our word for an entry that we do not have. */
-static void test_a_leader_that_knows_better_is_believed(void **state)
+TEST(test_a_leader_that_knows_better_is_believed)
 {
     static const uint64_t terms[] = {2, 2};
     struct raft_solo *solo = raft_solo_create(3, 0, 3, terms, 2);
     struct raft_message message = raft_solo_message(solo, 1, RAFT_APPEND, 3);
 
-    (void)state;
     message.prev_index = 3;
     message.prev_term = 3;
     message.seen_count = 1;
@@ -316,13 +302,12 @@ static void test_a_leader_that_knows_better_is_believed(void **state)
     raft_solo_destroy(solo);
 }
 
-static void test_a_store_rolled_back_by_its_backup_is_readmitted(void **state)
+TEST(test_a_store_rolled_back_by_its_backup_is_readmitted)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 16);
     struct raft_cluster_node *leader;
     struct raft_cluster_node *node;
 
-    (void)state;
     cluster->admits = true;
     raft_cluster_start_all(cluster);
     leader = raft_cluster_run_to_leader(cluster, 2000);
@@ -346,14 +331,13 @@ static void test_a_store_rolled_back_by_its_backup_is_readmitted(void **state)
  * The vote of node `voter` is known to the candidate alone, which is cut off; then the store of
  * the voter is rolled back to before that vote. The third node finds nothing wrong with it.
  */
-static void test_a_vote_that_only_the_cut_off_candidate_knows_is_not_given_again(void **state)
+TEST(test_a_vote_that_only_the_cut_off_candidate_knows_is_not_given_again)
 {
     struct raft_cluster *cluster = raft_cluster_create(3, 17);
     struct raft_cluster_node *third;
     struct raft_cluster_node *candidate;
     struct raft_cluster_node *voter;
 
-    (void)state;
     cluster->admits = true;
     raft_cluster_start_all(cluster);
     third = raft_cluster_run_to_leader(cluster, 2000);
@@ -378,28 +362,4 @@ static void test_a_vote_that_only_the_cut_off_candidate_knows_is_not_given_again
     raft_cluster_run(cluster, 5000);
     assert_true(raft_is_voter(voter->raft));
     raft_cluster_destroy(cluster);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_store_that_shows_less_is_found_out),
-        cmocka_unit_test(test_a_store_that_shows_less_than_its_mark_does_nothing_at_all),
-        cmocka_unit_test(test_the_mark_is_believed_by_a_single_voter_too),
-        cmocka_unit_test(test_a_persist_marks_what_its_answers_will_say),
-        cmocka_unit_test(test_what_is_said_to_another_is_not_about_us),
-        cmocka_unit_test(test_a_single_member_goes_on_with_what_it_has),
-        cmocka_unit_test(test_a_single_voter_believes_its_learners),
-        cmocka_unit_test(test_a_single_voter_that_finds_a_newer_term_in_a_log_is_an_old_copy),
-        cmocka_unit_test(test_a_single_voter_does_not_wait_for_learners_that_are_down),
-        cmocka_unit_test(test_a_leader_remembers_what_was_acknowledged),
-        cmocka_unit_test(test_a_follower_remembers_what_the_leader_tells),
-        cmocka_unit_test(test_no_answer_is_no_acknowledgement),
-        cmocka_unit_test(test_a_list_of_an_older_membership_is_not_believed),
-        cmocka_unit_test(test_a_leader_that_knows_better_is_believed),
-        cmocka_unit_test(test_a_store_rolled_back_by_its_backup_is_readmitted),
-        cmocka_unit_test(test_a_vote_that_only_the_cut_off_candidate_knows_is_not_given_again),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

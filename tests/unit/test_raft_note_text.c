@@ -2,7 +2,7 @@
 
 #include "tests/lib/test.h"
 
-static void test_notes_say_what_their_numbers_are(void **state)
+TEST(test_notes_say_what_their_numbers_are)
 {
     static const struct {
         struct raft_note note;
@@ -15,7 +15,6 @@ static void test_notes_say_what_their_numbers_are(void **state)
          "its store is missing entries that it acknowledged seen_term=5 seen_index=6"         },
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         char bytes[256];
         struct text text;
@@ -24,13 +23,4 @@ static void test_notes_say_what_their_numbers_are(void **state)
         raft_describe_note(&text, &cases[i].note);
         assert_string_equal(bytes, cases[i].want);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_notes_say_what_their_numbers_are),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,16 +2,15 @@
 
 #include "tests/lib/test.h"
 
-static void test_any_two_majorities_share_a_member(void **state)
+TEST(test_any_two_majorities_share_a_member)
 {
-    (void)state;
     for (uint32_t count = 1; count <= RAFT_VOTERS_MAX; count++) {
         assert_true(2 * quorum_size(count) > count);
         assert_true(2 * (quorum_size(count) - 1) <= count);
     }
 }
 
-static void test_what_a_majority_has_is_the_median(void **state)
+TEST(test_what_a_majority_has_is_the_median)
 {
     static const struct {
         uint64_t reached[RAFT_VOTERS_MAX];
@@ -27,7 +26,6 @@ static void test_what_a_majority_has_is_the_median(void **state)
         {{0},                         0, 0},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(quorum_reached(cases[i].reached, cases[i].voter_count), cases[i].want);
     }
@@ -49,9 +47,8 @@ static uint64_t reached_model(const uint64_t reached[], uint32_t voter_count)
     return 0;
 }
 
-static void test_reached_agrees_with_the_model(void **state)
+TEST(test_reached_agrees_with_the_model)
 {
-    (void)state;
     for (uint32_t voter_count = 1; voter_count <= 5; voter_count++) {
         for (uint32_t code = 0; code < 3125; code++) { /* 5^5: each voter has 0 to 4. */
             uint64_t reached[5];
@@ -68,9 +65,8 @@ static void test_reached_agrees_with_the_model(void **state)
 }
 
 /* Decided exactly when whatever the silent voters say makes no difference. */
-static void test_tally_agrees_with_what_can_still_happen(void **state)
+TEST(test_tally_agrees_with_what_can_still_happen)
 {
-    (void)state;
     for (uint32_t voter_count = 1; voter_count <= 5; voter_count++) {
         for (uint32_t needed = quorum_size(voter_count); needed <= voter_count; needed++) {
             for (uint32_t code = 0; code < 243; code++) { /* 3^5 */
@@ -99,23 +95,9 @@ static void test_tally_agrees_with_what_can_still_happen(void **state)
     }
 }
 
-static void test_no_voters_never_win(void **state)
+TEST(test_no_voters_never_win)
 {
     const enum quorum_vote none[1] = {QUORUM_VOTE_GRANTED};
 
-    (void)state;
     assert_int_equal(quorum_tally(none, 0, 1), QUORUM_LOST);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_any_two_majorities_share_a_member),
-        cmocka_unit_test(test_what_a_majority_has_is_the_median),
-        cmocka_unit_test(test_reached_agrees_with_the_model),
-        cmocka_unit_test(test_tally_agrees_with_what_can_still_happen),
-        cmocka_unit_test(test_no_voters_never_win),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -311,11 +311,10 @@ static void run_seed(uint64_t seed)
     raft_cluster_destroy(cluster);
 }
 
-static void test_random_runs_keep_all_promises(void **state)
+TEST(test_random_runs_keep_all_promises)
 {
     const char *seed = getenv("SEED");
 
-    (void)state;
     if (seed != NULL) {
         run_seed(strtoull(seed, NULL, 10));
         return;
@@ -326,9 +325,8 @@ static void test_random_runs_keep_all_promises(void **state)
 }
 
 /* A part that no seed ever reached would be untested without anybody noticing. */
-static void test_random_runs_come_everywhere(void **state)
+TEST(test_random_runs_come_everywhere)
 {
-    (void)state;
     if (getenv("SEED") != NULL) {
         skip();
     }
@@ -341,14 +339,4 @@ static void test_random_runs_come_everywhere(void **state)
             fail_msg("note %u was never given", kind);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_random_runs_keep_all_promises),
-        cmocka_unit_test(test_random_runs_come_everywhere),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

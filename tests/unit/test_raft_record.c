@@ -47,13 +47,12 @@ static struct raft_snapshot a_snapshot(void)
     return snapshot;
 }
 
-static void test_the_head_is_kept_and_guarded(void **state)
+TEST(test_the_head_is_kept_and_guarded)
 {
     const struct record_head in = a_head();
     uint8_t bytes[RECORD_HEAD_BYTES];
     struct record_head out;
 
-    (void)state;
     record_put_head(&in, bytes);
     assert_true(record_get_head(bytes, sizeof bytes, &out));
     assert_memory_equal(&in, &out, sizeof in);
@@ -65,13 +64,12 @@ static void test_the_head_is_kept_and_guarded(void **state)
     }
 }
 
-static void test_a_head_of_another_version_is_no_damaged_one(void **state)
+TEST(test_a_head_of_another_version_is_no_damaged_one)
 {
     const struct record_head in = a_head();
     uint8_t bytes[RECORD_HEAD_BYTES + 8] = {0};
     struct record_head out;
 
-    (void)state;
     record_put_head(&in, bytes);
     assert_int_equal(record_version(bytes, RECORD_HEAD_BYTES), RECORD_VERSION);
     put_u32(&bytes[4], RECORD_VERSION + 1);
@@ -82,12 +80,11 @@ static void test_a_head_of_another_version_is_no_damaged_one(void **state)
     assert_int_equal(record_version(bytes, 7), 0);
 }
 
-static void test_a_head_that_contradicts_itself_is_refused(void **state)
+TEST(test_a_head_that_contradicts_itself_is_refused)
 {
     uint8_t bytes[RECORD_HEAD_BYTES];
     struct record_head out;
 
-    (void)state;
     for (int which = 0; which < 4; which++) {
         struct record_head head = a_head();
 
@@ -105,13 +102,12 @@ static void test_a_head_that_contradicts_itself_is_refused(void **state)
     }
 }
 
-static void test_an_entry_is_kept_and_guarded(void **state)
+TEST(test_an_entry_is_kept_and_guarded)
 {
     const struct raft_entry in = an_entry();
     uint8_t bytes[RECORD_ENTRY_BYTES + sizeof blob];
     struct record_entry out;
 
-    (void)state;
     record_put_entry(&in, 99, bytes);
     assert_true(record_get_entry(bytes, sizeof bytes, &out));
     assert_int_equal(out.chain, 99);
@@ -128,14 +124,13 @@ static void test_an_entry_is_kept_and_guarded(void **state)
     }
 }
 
-static void test_a_snapshot_is_kept_and_guarded(void **state)
+TEST(test_a_snapshot_is_kept_and_guarded)
 {
     const struct raft_snapshot in = a_snapshot();
     uint8_t bytes[1024];
     const size_t size = record_snapshot_bytes(&in);
     struct raft_snapshot out;
 
-    (void)state;
     assert_true(size <= sizeof bytes);
     record_put_snapshot(&in, bytes);
     assert_true(record_get_snapshot(bytes, size, &out));
@@ -152,14 +147,13 @@ static void test_a_snapshot_is_kept_and_guarded(void **state)
     }
 }
 
-static void test_the_chain_depends_on_all_of_an_entry_and_on_what_is_before(void **state)
+TEST(test_the_chain_depends_on_all_of_an_entry_and_on_what_is_before)
 {
     static const uint8_t other[] = "SOME bytes";
     const struct raft_entry entry = an_entry();
     const uint64_t chain = record_chain(1, &entry);
     struct raft_entry changed = entry;
 
-    (void)state;
     assert_true(record_chain(1, &entry) == chain);
     assert_true(record_chain(2, &entry) != chain);
     changed.term++;
@@ -176,18 +170,4 @@ static void test_the_chain_depends_on_all_of_an_entry_and_on_what_is_before(void
     changed = entry;
     changed.size_bytes--;
     assert_true(record_chain(1, &changed) != chain);
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_head_is_kept_and_guarded),
-        cmocka_unit_test(test_a_head_of_another_version_is_no_damaged_one),
-        cmocka_unit_test(test_a_head_that_contradicts_itself_is_refused),
-        cmocka_unit_test(test_an_entry_is_kept_and_guarded),
-        cmocka_unit_test(test_a_snapshot_is_kept_and_guarded),
-        cmocka_unit_test(test_the_chain_depends_on_all_of_an_entry_and_on_what_is_before),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,13 +46,12 @@ static void assert_leads_alone(const struct raft_cluster *cluster)
     }
 }
 
-static void test_one_node_goes_on_with_the_log_that_it_has(void **state)
+TEST(test_one_node_goes_on_with_the_log_that_it_has)
 {
     struct raft_cluster *cluster = lose_majority(3, 1);
     struct raft_cluster_node *survivor = &cluster->nodes[SURVIVOR];
     const uint64_t before = raft_commit_index(survivor->raft);
 
-    (void)state;
     assert_int_equal(recover(survivor), RAFT_PROPOSAL_TAKEN);
     raft_cluster_run(cluster, 500);
     assert_true(raft_leader_ready(survivor->raft));
@@ -67,12 +66,11 @@ static void test_one_node_goes_on_with_the_log_that_it_has(void **state)
     raft_cluster_destroy(cluster);
 }
 
-static void test_it_is_refused_while_another_voter_answers(void **state)
+TEST(test_it_is_refused_while_another_voter_answers)
 {
     struct raft_cluster *cluster = lose_majority(5, 2);
     struct raft_cluster_node *survivor = &cluster->nodes[SURVIVOR];
 
-    (void)state;
     raft_cluster_start(&cluster->nodes[3]);
     raft_cluster_run(cluster, 2000);
     assert_int_equal(recover(survivor), RAFT_PROPOSAL_BUSY);
@@ -82,12 +80,11 @@ static void test_it_is_refused_while_another_voter_answers(void **state)
 }
 
 /* Their machines run, but their stores are new ones. They have no vote, and join again. */
-static void test_nodes_that_lost_their_stores_do_not_count(void **state)
+TEST(test_nodes_that_lost_their_stores_do_not_count)
 {
     struct raft_cluster *cluster = lose_majority(3, 3);
     struct raft_cluster_node *survivor = &cluster->nodes[SURVIVOR];
 
-    (void)state;
     cluster->admits = true;
     raft_cluster_wipe(&cluster->nodes[1]);
     raft_cluster_wipe(&cluster->nodes[2]);
@@ -101,9 +98,8 @@ static void test_nodes_that_lost_their_stores_do_not_count(void **state)
 }
 
 /* All others come back at once, which is a majority of the old cluster. */
-static void test_old_members_never_form_a_majority_again(void **state)
+TEST(test_old_members_never_form_a_majority_again)
 {
-    (void)state;
     for (uint64_t seed = 0; seed < 40; seed++) {
         struct raft_cluster *cluster = lose_majority(seed % 2 == 0 ? 3 : 5, seed);
 
@@ -124,11 +120,10 @@ static void test_old_members_never_form_a_majority_again(void **state)
 }
 
 /* They do not forget it, even if the new cluster is not there when they start again. */
-static void test_a_restart_does_not_bring_them_back(void **state)
+TEST(test_a_restart_does_not_bring_them_back)
 {
     struct raft_cluster *cluster = lose_majority(3, 7);
 
-    (void)state;
     assert_int_equal(recover(&cluster->nodes[SURVIVOR]), RAFT_PROPOSAL_TAKEN);
     raft_cluster_run(cluster, 500);
     raft_cluster_block(cluster, SURVIVOR, 2, true);
@@ -147,12 +142,11 @@ static void test_a_restart_does_not_bring_them_back(void **state)
     raft_cluster_destroy(cluster);
 }
 
-static void test_an_emptied_member_joins_the_new_cluster(void **state)
+TEST(test_an_emptied_member_joins_the_new_cluster)
 {
     struct raft_cluster *cluster = lose_majority(3, 8);
     struct raft_cluster_node *back = &cluster->nodes[1];
 
-    (void)state;
     assert_int_equal(recover(&cluster->nodes[SURVIVOR]), RAFT_PROPOSAL_TAKEN);
     cluster->admits = true;
     raft_cluster_wipe(back);
@@ -165,7 +159,7 @@ static void test_an_emptied_member_joins_the_new_cluster(void **state)
 
 /* Of two clusters with one origin the later one counts, and of two that began at the same time the
  * one with the larger number. So one of them always gives way. */
-static void test_a_node_retires_for_a_later_cluster_of_its_own_origin(void **state)
+TEST(test_a_node_retires_for_a_later_cluster_of_its_own_origin)
 {
     static const struct {
         uint64_t heard;
@@ -182,7 +176,6 @@ static void test_a_node_retires_for_a_later_cluster_of_its_own_origin(void **sta
         {0,                                           false, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = raft_solo_create(3, 0, 1, NULL, 0);
         struct raft_message hello = raft_solo_message(solo, 1, RAFT_HELLO, 1);
@@ -201,7 +194,7 @@ static void test_a_node_retires_for_a_later_cluster_of_its_own_origin(void **sta
 
 /* It waits for a snapshot of the new cluster, and hears an old member that nobody has emptied yet.
  */
-static void test_who_joins_does_not_turn_back_to_the_old_cluster(void **state)
+TEST(test_who_joins_does_not_turn_back_to_the_old_cluster)
 {
     static const struct {
         uint64_t heard;
@@ -216,7 +209,6 @@ static void test_who_joins_does_not_turn_back_to_the_old_cluster(void **state)
         .hard = {.term = 2, .cluster_id = SOLO_CLUSTER, .incarnation = raft_solo_incarnation(0)},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = raft_solo_create_loaded(&joined, 2);
         struct raft_message hello = raft_solo_message(solo, 2, RAFT_HELLO, 0);
@@ -237,14 +229,13 @@ static enum raft_proposal_result recover_with(struct raft_cluster *cluster, uint
     return raft_cluster_feed(&cluster->nodes[SURVIVOR], event).proposal;
 }
 
-static void test_a_member_that_is_kept_retires_and_learns_that_it_may_join(void **state)
+TEST(test_a_member_that_is_kept_retires_and_learns_that_it_may_join)
 {
     struct raft_cluster *cluster = lose_majority(5, 2);
     struct raft_cluster_node *kept = &cluster->nodes[3];
     const struct raft *survivor = cluster->nodes[SURVIVOR].raft;
     const struct raft_member *member;
 
-    (void)state;
     raft_cluster_start(kept);
     raft_cluster_run(cluster, 2000);
     assert_int_equal(recover_with(cluster, 2), RAFT_PROPOSAL_BUSY);
@@ -268,7 +259,7 @@ static void test_a_member_that_is_kept_retires_and_learns_that_it_may_join(void 
 }
 
 /* Rule 42. */
-static void test_a_member_answers_only_with_its_store_and_in_this_cluster(void **state)
+TEST(test_a_member_answers_only_with_its_store_and_in_this_cluster)
 {
     static const struct {
         uint64_t cluster_id;
@@ -285,7 +276,6 @@ static void test_a_member_answers_only_with_its_store_and_in_this_cluster(void *
     const struct raft_member self = raft_solo_member(0, RAFT_MEMBER_VOTER);
     const struct raft_member member = raft_solo_member(1, RAFT_MEMBER_LEARNER);
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct raft_solo *solo = raft_solo_create(1, 2, 1, NULL, 0);
         struct raft_message hello = raft_solo_message(solo, 1, RAFT_HELLO, 1);
@@ -299,22 +289,4 @@ static void test_a_member_answers_only_with_its_store_and_in_this_cluster(void *
         assert_int_equal(raft_member_answers(solo->raft, &member), cases[i].answers);
         raft_solo_destroy(solo);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_node_goes_on_with_the_log_that_it_has),
-        cmocka_unit_test(test_it_is_refused_while_another_voter_answers),
-        cmocka_unit_test(test_nodes_that_lost_their_stores_do_not_count),
-        cmocka_unit_test(test_old_members_never_form_a_majority_again),
-        cmocka_unit_test(test_a_restart_does_not_bring_them_back),
-        cmocka_unit_test(test_an_emptied_member_joins_the_new_cluster),
-        cmocka_unit_test(test_a_node_retires_for_a_later_cluster_of_its_own_origin),
-        cmocka_unit_test(test_who_joins_does_not_turn_back_to_the_old_cluster),
-        cmocka_unit_test(test_a_member_that_is_kept_retires_and_learns_that_it_may_join),
-        cmocka_unit_test(test_a_member_answers_only_with_its_store_and_in_this_cluster),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

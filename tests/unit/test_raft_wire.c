@@ -106,7 +106,7 @@ static void assert_messages_equal(const struct raft_message *a, const struct raf
     assert_memory_equal(&left.from, &right.from, sizeof left - offsetof(struct raft_message, from));
 }
 
-static void test_all_fields_come_out_as_they_went_in(void **state)
+TEST(test_all_fields_come_out_as_they_went_in)
 {
     static uint8_t bytes[BYTES_MAX];
     static struct raft_message in;
@@ -114,7 +114,6 @@ static void test_all_fields_come_out_as_they_went_in(void **state)
     struct err err;
     size_t size;
 
-    (void)state;
     set_all(&in);
     assert_true(wire_bound_bytes(&in) <= sizeof bytes);
     size = wire_encode(&in, bytes, wire_bound_bytes(&in));
@@ -124,12 +123,11 @@ static void test_all_fields_come_out_as_they_went_in(void **state)
     assert_true(out.entries[1].data < bytes + size);
 }
 
-static void test_the_emptiest_message_of_each_kind_is_small(void **state)
+TEST(test_the_emptiest_message_of_each_kind_is_small)
 {
     static struct raft_message out;
     struct err err;
 
-    (void)state;
     for (int kind = 0; kind < RAFT_MESSAGE_KINDS; kind++) {
         static struct raft_message in;
         uint8_t bytes[BYTES_MAX];
@@ -149,7 +147,7 @@ static void test_the_emptiest_message_of_each_kind_is_small(void **state)
 }
 
 /* The largest batch and the largest snapshot there can be. */
-static void test_the_largest_message_fits_its_bound(void **state)
+TEST(test_the_largest_message_fits_its_bound)
 {
     static struct raft_message in;
     static struct raft_message out;
@@ -159,7 +157,6 @@ static void test_the_largest_message_fits_its_bound(void **state)
     size_t size;
     struct err err;
 
-    (void)state;
     assert_non_null(data);
     set_all(&in);
     in.term = WIRE_NUMBER_MAX;
@@ -191,14 +188,13 @@ static void test_the_largest_message_fits_its_bound(void **state)
     free(data);
 }
 
-static void test_no_beginning_of_a_message_is_a_message(void **state)
+TEST(test_no_beginning_of_a_message_is_a_message)
 {
     static struct raft_message message;
     static uint8_t bytes[BYTES_MAX];
     struct err err;
     size_t size;
 
-    (void)state;
     set_all(&message);
     size = wire_encode(&message, bytes, sizeof bytes);
     for (size_t cut = 0; cut < size; cut++) {
@@ -213,13 +209,12 @@ static void test_no_beginning_of_a_message_is_a_message(void **state)
 }
 
 /* One field of a good message made bad, each by a sentence of the contract. */
-static void test_what_breaks_the_contract_is_refused(void **state)
+TEST(test_what_breaks_the_contract_is_refused)
 {
     static struct raft_message good;
     static uint8_t bytes[BYTES_MAX];
     struct err err;
 
-    (void)state;
     for (int which = 0; which < 10; which++) {
         static struct raft_message out;
         size_t size;
@@ -266,7 +261,7 @@ static void test_what_breaks_the_contract_is_refused(void **state)
     }
 }
 
-static void test_bytes_that_lie_are_refused(void **state)
+TEST(test_bytes_that_lie_are_refused)
 {
     static const struct {
         const char *bytes;
@@ -289,7 +284,6 @@ static void test_bytes_that_lie_are_refused(void **state)
     static struct raft_message message;
     struct err err;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         if (wire_decode((const uint8_t *)cases[i].bytes, cases[i].size, &message, &err) !=
             STATUS_INVALID) {
@@ -298,7 +292,7 @@ static void test_bytes_that_lie_are_refused(void **state)
     }
 }
 
-static void test_a_newer_node_may_say_more(void **state)
+TEST(test_a_newer_node_may_say_more)
 {
     /* Kind 0, from 5, key 99 with an array, a key that is text, an entry with a fifth part. */
     static const uint8_t bytes[] = {0x86, 0x01, 0x06, 0x02, 0x05, 0x63, 0x92, 0x01,
@@ -307,7 +301,6 @@ static void test_a_newer_node_may_say_more(void **state)
     static struct raft_message message;
     struct err err;
 
-    (void)state;
     test_ok(wire_decode(bytes, sizeof bytes, &message, &err), &err);
     assert_int_equal(message.kind, RAFT_APPEND);
     assert_int_equal(message.from, 5);
@@ -317,7 +310,7 @@ static void test_a_newer_node_may_say_more(void **state)
 }
 
 /* Damaged messages end in a refusal or in a message that keeps the contract. */
-static void test_damaged_messages_do_no_harm(void **state)
+TEST(test_damaged_messages_do_no_harm)
 {
     static struct raft_message message;
     static uint8_t good[BYTES_MAX];
@@ -327,7 +320,6 @@ static void test_damaged_messages_do_no_harm(void **state)
     struct err err;
     size_t size;
 
-    (void)state;
     prng_init(&prng, 3);
     set_all(&message);
     size = wire_encode(&message, good, sizeof good);
@@ -345,20 +337,4 @@ static void test_damaged_messages_do_no_harm(void **state)
             assert_true(wire_encode(&message, again, sizeof again) > 0);
         }
     }
-}
-
-int main(void)
-{
-    static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_fields_come_out_as_they_went_in),
-        cmocka_unit_test(test_the_emptiest_message_of_each_kind_is_small),
-        cmocka_unit_test(test_the_largest_message_fits_its_bound),
-        cmocka_unit_test(test_no_beginning_of_a_message_is_a_message),
-        cmocka_unit_test(test_what_breaks_the_contract_is_refused),
-        cmocka_unit_test(test_bytes_that_lie_are_refused),
-        cmocka_unit_test(test_a_newer_node_may_say_more),
-        cmocka_unit_test(test_damaged_messages_do_no_harm),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
