@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plants each bug of planted_bugs.py and planted/*.toml alone. A seed or a test has to notice it.
+"""Plants each bug of planted/*.toml alone. A seed or a test has to notice it.
 
 A bug replaces pieces of text in one file of a copy of the tree, in build/mutants. It is caught if a
 test fails with it and passes without it. The last line is "N passed, N failed".
@@ -25,8 +25,6 @@ import sys
 import tomllib
 from collections.abc import Iterator
 from typing import NamedTuple
-
-from planted_bugs import E2E_TESTS, IO_TESTS, MUTANTS
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TREE = ROOT / "build/mutants/tree"
@@ -84,9 +82,8 @@ class Test(NamedTuple):
 
 def read_lists() -> tuple[dict[str, Bug], dict[str, Test]]:
     """All bugs by their names, and the tests that some of them name."""
-    bugs = [Bug(name, what, path, tuple(changes)) for name, what, path, *changes in MUTANTS]
-    tests = {**{name: Test("io", program) for name, program in IO_TESTS.items()},
-             **{name: Test("e2e", *case) for name, case in E2E_TESTS.items()}}
+    bugs: list[Bug] = []
+    tests: dict[str, Test] = {}
     for file in sorted(ROOT.glob("tests/planted/*.toml")):
         for name, keys in tomllib.loads(file.read_text()).items():
             if keys.keys() - {"test"} != {"what", "file", "changes"}:
