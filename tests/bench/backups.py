@@ -19,10 +19,10 @@ import from_s3
 import lab
 import machine
 import report
-import scenarios
 import shipped
 import systems
 from timing import DEADLINE, Run, timed
+from waiting import wait_for
 
 RESULTS = lab.ROOT / "build/bench/backups.json"
 BEGIN = "<!-- `make bench BENCH=--backups` writes from here. -->\n"
@@ -111,8 +111,8 @@ class Round:
                           "--type=time", f"--target={moment}", "--target-action=promote", "restore")
         timed(self.host, *PG_CTL, "-l", f"{COPY}/log", "-t", str(DEADLINE),
               "-o", f"-p 15432 -k {COPY}", "start")
-        scenarios.wait_for(lambda: self.ask_copy("SELECT pg_is_in_recovery()") == "f", DEADLINE,
-                           "the end of the recovery", poll_seconds=0.1)
+        wait_for(lambda: self.ask_copy("SELECT pg_is_in_recovery()") == "f",
+                 "the end of the recovery", DEADLINE, poll_seconds=0.1)
         restore = time.monotonic() - begun, memory
         self.end_copy()
         return {"backup by hand": backup, "restore by hand": restore}
@@ -124,8 +124,8 @@ class Round:
         found = timed(host, "pgbatonctl", "setup", f"s1={self.cluster.net.addresses['client']}",
                       "--tls", "--from-backup", shipped.BACKUP, "--copy", "--cluster", "staging",
                       "--stanza", self.cluster.repository.stanza, "--to", moment)
-        scenarios.wait_for(lambda: self.ask(host, "SELECT pg_is_in_recovery()") == "f",
-                           lab.PATIENCE, "the new primary", poll_seconds=0.1)
+        wait_for(lambda: self.ask(host, "SELECT pg_is_in_recovery()") == "f", "the new primary",
+                 poll_seconds=0.1)
         seconds = time.monotonic() - begun
         assert self.ask(host, COUNT) == str(self.rows), "the new cluster has other rows"
         host.cut_power()
@@ -144,7 +144,7 @@ class Round:
         found[SERVES] = lines["The primary is running with these data"], found[WHOLE][1]
         assert self.cluster.sql(None, COUNT) == [(self.rows,)], "the cluster has other rows"
         timed(self.host, "pgbatonctl", "restore", "--done", "--force")
-        scenarios.wait_for(self.cluster.is_whole, DEADLINE, "the replicas", poll_seconds=1)
+        wait_for(self.cluster.is_whole, "the replicas", DEADLINE, poll_seconds=1)
         return found
 
 

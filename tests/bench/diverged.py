@@ -16,6 +16,7 @@ import lab
 import net
 import scenarios
 import systems
+from waiting import wait_for
 
 NAME = "diverged"
 PORTS = dict(zip(("n1", "n2"), floor.PORTS))  # They differ, because the sockets share a folder.
@@ -61,16 +62,16 @@ def rejoin(cluster: systems.BatonLab, log_folder: pathlib.Path) -> float:
     cluster.kill_node(old)
     cluster.net.heal()
     new = cluster.wait_for_another_primary(old)
-    scenarios.wait_for(  # Patroni names the primary before its promotion is over.
-        lambda: cluster.try_sql(new, "SELECT pg_is_in_recovery()") == [(False,)], DEADLINE,
-        f"{new} takes writes")
+    wait_for(  # Patroni names the primary before its promotion is over.
+        lambda: cluster.try_sql(new, "SELECT pg_is_in_recovery()") == [(False,)],
+        f"{new} to take writes", DEADLINE, poll_seconds=scenarios.POLL_SECONDS)
     change(lambda query: cluster.sql(new, query))
     tell_wal(lambda query: cluster.sql(new, query))
     logs = breakdown.Logs(cluster)
     begun = time.monotonic()
     cluster.start(old)
     try:
-        scenarios.wait_for(cluster.is_whole, DEADLINE, f"{old} streams again", poll_seconds=0.05)
+        wait_for(cluster.is_whole, f"{old} to stream again", DEADLINE, poll_seconds=0.05)
         return time.monotonic() - begun
     finally:
         logs.keep(log_folder)

@@ -16,6 +16,7 @@ import time
 import psycopg2
 
 import lab
+from waiting import wait_for
 
 PORTS = (25431, 25432)
 LOAD_SECONDS = 2.0
@@ -78,13 +79,11 @@ class Server:
 
     def wait_until(self, query, seconds=DEADLINE):
         """Until the query says true; a server that is not there yet says nothing."""
-        end = time.monotonic() + seconds
-        while True:
+        def is_true():
             with contextlib.suppress(psycopg2.Error):
-                if self.sql(query) == [(True,)]:
-                    return
-            assert time.monotonic() < end, f"{query}: {lab.tail(self.log)}"
-            time.sleep(0.002)
+                return self.sql(query) == [(True,)]
+
+        wait_for(is_true, query, seconds, state=lambda: lab.tail(self.log), poll_seconds=0.002)
 
     def wait_until_gone(self):
         """Until the postmaster is gone; it is the last to go."""
@@ -107,10 +106,8 @@ class Server:
         for pid in pids:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-        end = time.monotonic() + DEADLINE
-        while any(os.path.exists(f"/proc/{pid}") for pid in pids):
-            assert time.monotonic() < end, "processes of PostgreSQL do not go away"
-            time.sleep(0.001)
+        wait_for(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids),
+                 "the end of PostgreSQL's processes", DEADLINE, poll_seconds=0.001)
 
 
 @contextlib.contextmanager
@@ -179,12 +176,12 @@ def stop_and_promote(primary, standby, under_load):
         (standby.directory / "promote").touch()
         standby.process.send_signal(signal.SIGUSR1)
         cursor = session.cursor()
-        in_recovery = True
-        while in_recovery:
-            assert time.monotonic() < stopped + DEADLINE, "PostgreSQL is not promoted"
-            time.sleep(0.001)
+
+        def is_promoted():
             cursor.execute("SELECT pg_is_in_recovery()")
-            in_recovery = cursor.fetchone()[0]
+            return not cursor.fetchone()[0]
+
+        wait_for(is_promoted, "the promotion", DEADLINE, poll_seconds=0.001)
         cursor.execute("SELECT pg_current_xact_id()")
         return stopped - begun, time.monotonic() - stopped
 

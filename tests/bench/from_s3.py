@@ -19,9 +19,9 @@ import empty_machine
 import lab
 import report
 import s3
-import scenarios
 import systems
 from timing import DEADLINE, Run, timed
+from waiting import wait_for
 
 DELAY_SECONDS = 0.03
 RELAY_PORT = 9443
@@ -102,7 +102,7 @@ class Bench:
             line = "".join(re.findall(r"was verified at \S+", said))
             return line if line != before else ""
 
-        scenarios.wait_for(verified, DEADLINE, "the verification of the backup", poll_seconds=2)
+        wait_for(verified, "the verification of the backup", DEADLINE, poll_seconds=2)
         return verified()
 
     def mark(self) -> tuple[str, int]:
@@ -144,9 +144,8 @@ class Bench:
         self.sql(f"DELETE FROM orders0 WHERE ctid IN (SELECT ctid FROM orders0 LIMIT {DELETED})",
                  "shop")
         last = self.sql("SELECT pg_walfile_name(pg_switch_wal())")
-        scenarios.wait_for(
-            lambda: self.sql("SELECT last_archived_wal FROM pg_stat_archiver") >= last, DEADLINE,
-            "the archive", poll_seconds=1)
+        wait_for(lambda: self.sql("SELECT last_archived_wal FROM pg_stat_archiver") >= last,
+                 "the archive", DEADLINE, poll_seconds=1)
         self.sql("CHECKPOINT")
         return marks
 
@@ -176,8 +175,8 @@ class Bench:
         status, said = self.spare.run(*PG_CTL, "-l", f"{COPY}/log", "start")
         assert status == 0, said + (data / "log").read_text()
         state = data / "postmaster.pid"
-        scenarios.wait_for(lambda: "ready" in state.read_text(), DEADLINE,
-                           "the end of the recovery", poll_seconds=0.05)
+        wait_for(lambda: "ready" in state.read_text(), "the end of the recovery", DEADLINE,
+                 poll_seconds=0.05)
         self.note(case, (time.monotonic() - begun, 0))
 
     def fetch_by_hand(self, case: str, machine: Any, data: str, numbers: range) -> None:

@@ -26,6 +26,7 @@ import lab
 import pools
 import systems
 from pools import Result
+from waiting import wait_for
 
 PORTS = (25441, 25442, 25443)
 STATEMENT = f"INSERT INTO orders SELECT now() FROM pg_sleep({pools.LOADS['ordinary']})"
@@ -140,9 +141,8 @@ def change(servers: list[Any], sessions: list[Any], fault: str) -> float:
     new, at_new, at_third = servers[1 + best], sessions[best], sessions[1 - best]
     (new.directory / "promote").touch()
     new.process.send_signal(signal.SIGUSR1)
-    while ask(at_new, "SELECT pg_is_in_recovery()"):
-        assert time.monotonic() < gone + lab.PATIENCE, "PostgreSQL is not promoted"
-        time.sleep(0.001)
+    wait_for(lambda: not ask(at_new, "SELECT pg_is_in_recovery()"), "the promotion",
+             poll_seconds=0.001)
     follow(at_third, new)
     with contextlib.closing(psycopg2.connect(dsn(new))) as client:
         client.cursor().execute("INSERT INTO orders VALUES (now())")

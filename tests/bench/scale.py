@@ -25,6 +25,7 @@ import report
 import scale_data
 import systems
 from scale_data import Size
+from waiting import wait_for
 
 SIZES = {"small": Size(databases=1, tables=10, sessions=10, slots=2),
          "large": Size(databases=500, tables=100_000, sessions=2000, slots=256)}
@@ -93,11 +94,8 @@ class ScaleLab(systems.QuorumLab):
         query = ("SELECT count(*), count(plugin) FROM pg_replication_slots"
                  " WHERE slot_name LIKE 'slot%'")
         wanted = [(self.size.slots, self.size.slots // 2)]
-        deadline = time.monotonic() + START_SECONDS
-        while any(self.try_sql(name, query) != wanted for name in self.nodes):
-            if time.monotonic() > deadline:
-                raise TimeoutError(f"a node lacks slots; members: {self.members()}")
-            time.sleep(1)
+        wait_for(lambda: all(self.try_sql(name, query) == wanted for name in self.nodes),
+                 "the slots on each node", START_SECONDS, state=self.members, poll_seconds=1)
         self.wait_for_copies()
 
     def wait_for_copies(self) -> None:

@@ -16,6 +16,7 @@ import psycopg2
 import breakdown
 import lab
 import systems
+from waiting import wait_for
 
 CLIENT = pathlib.Path(__file__).with_name("client.py")
 WARM_UP_SECONDS = 2.0  # Of load before the fault.
@@ -215,14 +216,6 @@ def clients(cluster, run):
     }
 
 
-def wait_for(condition, deadline, what, poll_seconds=POLL_SECONDS):
-    end = time.monotonic() + deadline
-    while not condition():
-        if time.monotonic() > end:
-            raise TimeoutError(f"not within {deadline} s: {what}")
-        time.sleep(poll_seconds)
-
-
 def watch(cluster, scenario, old, writers, moment):
     """Waits until all clients write and all nodes stream again; when the latter was, and from
     when on it was possible, is returned."""
@@ -259,10 +252,10 @@ def sit_out(cluster, scenario, old, writers):
     scenario.heal(cluster, old)
     let_in = lab.now()
     wait_for(
-        lambda: all(writer.first_write_after(let_in) for writer in writers.values()), GAP_DEADLINE,
-        "writes after the fault",
+        lambda: all(writer.first_write_after(let_in) for writer in writers.values()),
+        "writes after the fault", GAP_DEADLINE, poll_seconds=POLL_SECONDS,
     )
-    wait_for(cluster.is_whole, WHOLE_DEADLINE, "all nodes stream")
+    wait_for(cluster.is_whole, "all nodes to stream", WHOLE_DEADLINE, poll_seconds=POLL_SECONDS)
     return lab.now(), let_in
 
 
@@ -291,9 +284,8 @@ def measure(cluster, scenario, number, log_folder):
         writers = clients(cluster, f"-{scenario.name}-{number}")
         for writer in writers.values():
             stack.enter_context(writer)
-        wait_for(
-            lambda: all(w.has_written() for w in writers.values()), 20, "first writes of clients"
-        )
+        wait_for(lambda: all(w.has_written() for w in writers.values()), "first writes of clients",
+                 20, poll_seconds=POLL_SECONDS)
         if scenario.load:
             time.sleep(WARM_UP_SECONDS)
         if scenario.lease:  # The gap depends on how old the last lease round is.

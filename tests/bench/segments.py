@@ -11,9 +11,10 @@ import large_archive
 import net
 import report
 import shipped
-from empty_machine import empty_machines, wait_for
+from empty_machine import empty_machines
 from host import POSTGRES_PROGRAMS
 from repository import AS_POSTGRES
+from waiting import wait_for
 
 DEADLINE = 3600
 SETUP = ("pgbatonctl", "setup", f"n1={net.SUBNET}1", "--tls", "--from-backup", shipped.BACKUP,

@@ -72,6 +72,8 @@ class VirtualMachine(Machine):
     Its disk and its console are in `folder`, and it has the folder `shared` at /srv/backup.
     """
 
+    poll_seconds = 2  # Each answer takes the processor from the daemon.
+
     def __init__(self, network, name, folder, shared):
         self.net, self.name, self.shared = network, name, shared
         self.disk, self.console = folder / f"{name}.qcow2", folder / f"{name}.log"
@@ -176,7 +178,3 @@ class VirtualMachine(Machine):
     def wait_until_booted(self):
         self.wait_for(lambda: self.has("/run/systemd"), PATIENCE, "shell")
         self.run("systemctl", "is-system-running", "--wait")
-
-    def wait_for(self, condition, seconds, what):
-        """It asks seldom, because each answer takes the processor from the daemon."""
-        super().wait_for(lambda: condition() or time.sleep(2), seconds, what)

@@ -12,10 +12,11 @@ import yaml
 
 import manual
 import net
-from empty_machine import SETTINGS, Machine, empty_machines, members, wait_for
+from empty_machine import SETTINGS, Machine, empty_machines, members
 from lab import PATIENCE, POSTGRES_PROGRAMS, ROOT, merge
 from manual import here
 from pgbackrest import BOOTSTRAP
+from waiting import wait_for
 
 NAMES = ("n1", "n2", "n3")
 AS_POSTGRES = "setpriv --reuid=postgres --regid=postgres --init-groups env HOME=/var/lib/postgresql"

@@ -4,9 +4,10 @@ import pytest
 import yaml
 
 import net
-from empty_machine import SETTINGS, empty_machines, wait_for
+from empty_machine import SETTINGS, empty_machines
 from lab import POSTGRES_PROGRAMS
 from repository import AS_POSTGRES, skip_unless_it_knows_postgresql
+from waiting import wait_for
 
 SETUP = ("pgbatonctl", "setup", f"n1={net.SUBNET}1", "--backup")
 ENABLE = ("pgbatonctl", "backup", "enable")

@@ -7,9 +7,10 @@ import pwd
 import pytest
 
 import net
-from empty_machine import SETTINGS, empty_machines, members, wait_for
+from empty_machine import SETTINGS, empty_machines, members
 from lab import PATIENCE, own_by_postgres
 from repository import Repository, skip_unless_it_knows_postgresql
+from waiting import wait_for
 
 NODES = [f"n{i}={net.SUBNET}{i}" for i in (1, 2, 3)]
 CODE = ("--code-file", "/run/code")

@@ -25,6 +25,7 @@ import net
 from haproxy_helpers import CLOCK, SHIPPED
 from lab import (
     PATIENCE, POLL_SECONDS, POSTGRES_PORT, READ_PORT, REST_PORT, ROOT, STATS_PORT, WRITE_PORT)
+from waiting import wait_for
 
 NAMES = ("n1", "n2", "n3")
 IPV4, IPV6 = net.SUBNET, "fd77::"
@@ -38,14 +39,6 @@ PATHS = {
     "suspended": (),
     "stopped": (),
 }
-
-
-def wait_for(condition, what):
-    deadline = time.monotonic() + PATIENCE
-    while not (value := condition()):
-        assert time.monotonic() < deadline, f"waited in vain for {what}"
-        time.sleep(POLL_SECONDS)
-    return value
 
 
 class Server(socketserver.ThreadingTCPServer):

@@ -14,9 +14,10 @@ import psycopg2
 import pytest
 import yaml
 
-from empty_machine import SYSTEMCTL, empty_machines, members, wait_for, wait_until_whole
+from empty_machine import SYSTEMCTL, empty_machines, members, wait_until_whole
 from lab import PATIENCE, ROOT
 from one_server import AS_POSTGRES, finish, sql, succeed
+from waiting import wait_for
 
 sys.path.append(str(ROOT / "tests/bench"))
 

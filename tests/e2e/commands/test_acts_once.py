@@ -1,13 +1,14 @@
 """A command of pgbatonctl acts once, and on the node that it names."""
 
+import contextlib
 import http.client
 import subprocess
-import time
 
 import pytest
 import yaml
 
 from cli_helpers import BUILD, Cluster, dead_url
+from waiting import wait_for
 
 
 @pytest.fixture(name="cluster")
@@ -110,17 +111,13 @@ def test_a_change_is_passed_on_if_the_address_of_the_member_leads_to_another_nod
 
 def reload_status(address, headers):
     """Waits until the daemon listens."""
-    end = time.monotonic() + 90
-    while True:
-        connection = http.client.HTTPConnection(address, timeout=90)
-        try:
+    def ask():
+        with contextlib.suppress(ConnectionRefusedError), \
+                contextlib.closing(http.client.HTTPConnection(address, timeout=90)) as connection:
             connection.request("POST", "/reload", headers=headers)
             return connection.getresponse().status
-        except ConnectionRefusedError:
-            assert time.monotonic() < end
-            time.sleep(0.02)
-        finally:
-            connection.close()
+
+    return wait_for(ask, "the daemon's API")
 
 
 def test_a_daemon_refuses_a_change_that_is_meant_for_another_node(tmp_path):

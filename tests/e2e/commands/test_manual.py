@@ -8,9 +8,10 @@ import yaml
 
 import manual
 import shipped
-from empty_machine import SETTINGS, empty_machines, read_code, wait_for, wait_until_whole
+from empty_machine import SETTINGS, empty_machines, read_code, wait_until_whole
 from lab import PATIENCE, POSTGRES_PROGRAMS, Lab, merge
 from manual import generate, here
+from waiting import wait_for
 
 NAMES = ("n1", "n2", "n3")
 

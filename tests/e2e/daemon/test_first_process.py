@@ -9,6 +9,7 @@ import time
 import pytest
 
 from lab import BUILD, PATIENCE, clean_environment
+from waiting import wait_for
 
 # A witness whose partners never come. It has a network of its own.
 SETTINGS = """
@@ -27,14 +28,6 @@ raft:
 def children(pid):
     return [int(child) for task in pathlib.Path(f"/proc/{pid}/task").iterdir()
             for child in (task / "children").read_text().split()]
-
-
-def wait_for(condition, what):
-    deadline = time.monotonic() + PATIENCE
-    while not (found := condition()):
-        assert time.monotonic() < deadline, f"no {what}"
-        time.sleep(0.02)
-    return found
 
 
 class Container:

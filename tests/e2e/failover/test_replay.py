@@ -10,6 +10,7 @@ import time
 import pytest
 
 from stays_helpers import kill_a_backend
+from waiting import wait_for
 
 IS_BARE = True
 DCS = {"primary_start_timeout": 10, "ttl": 5}
@@ -88,10 +89,7 @@ def find_child(lab, name, kind):
 
 def catch(lab, name, kind):
     """Stops the process as soon as it is there. The lab's own waits look too seldom for that."""
-    end = time.monotonic() + 60
-    while not (pid := find_child(lab, name, kind)):
-        assert time.monotonic() < end, f"no {kind} process came"
-        time.sleep(0.002)
+    pid = wait_for(lambda: find_child(lab, name, kind), f"a {kind} process", 60, poll_seconds=0.002)
     send(pid, signal.SIGSTOP)
     return pid
 

@@ -13,6 +13,7 @@ import time
 from typing import Any
 
 from net import Net
+from waiting import wait_for
 
 SECONDS = 90  # For an answer of the browser, or for a page to show something.
 
@@ -132,11 +133,13 @@ class Browser:
 
     def see(self, selector: str, text: str) -> None:
         """Waits until the elements show this text."""
-        end = time.monotonic() + SECONDS
-        while text not in self.text(selector):
-            assert not self.complaints
-            assert time.monotonic() < end, f"no {text!r} in {selector}: {self.text('body')}"
-            time.sleep(0.2)
+        def is_shown() -> bool:
+            found = text in self.text(selector)
+            assert found or not self.complaints
+            return found
+
+        wait_for(is_shown, f"{text!r} in {selector}", SECONDS, state=lambda: self.text("body"),
+                 poll_seconds=0.2)
 
     def screenshot(self, path: pathlib.Path) -> None:
         """Of the whole page, once it has been drawn for the size of the window."""

@@ -12,13 +12,13 @@ import re
 import shutil
 import subprocess
 import tempfile
-import time
 
 import yaml
 
 import deaths
 import net
-from host import BUILD, PATIENCE, POLL_SECONDS, SLOW_POLL_SECONDS, clean_environment
+from host import BUILD, PATIENCE, clean_environment
+from waiting import wait_for
 
 SETTINGS = "etc/pgbaton/pgbaton.yaml"
 
@@ -150,16 +150,6 @@ def read_code(process):
         if match := re.search(r"this code: ([a-z0-9-]{19})$", line):
             return match[1]
     raise AssertionError(said)
-
-
-def wait_for(condition, what):
-    """The first true value of `condition`. Each question starts programs, so they become rarer."""
-    begun = time.monotonic()
-    while not (value := deaths.unless_dead(condition, what)):
-        waited = time.monotonic() - begun
-        assert waited < PATIENCE, f"no {what}"
-        time.sleep(min(POLL_SECONDS + waited / 8, SLOW_POLL_SECONDS))
-    return value
 
 
 def members(machine):

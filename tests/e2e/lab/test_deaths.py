@@ -10,6 +10,7 @@ import pytest
 
 import empty_machine
 from lab import AlwaysBareLab
+from waiting import wait_for
 
 FAILED = "pgbaton: ha/ha.c:1: assertion failed: epoch > 0"
 
@@ -39,7 +40,7 @@ def test_a_wait_ends_when_the_service_of_a_machine_has_died():
     with empty_machine.empty_machines(["n1"]) as machines:
         machines["n1"].run("systemctl", "enable", "--now", "pgbaton")  # It has no settings.
         with pytest.raises(AssertionError, match=r"(?s)status [12] during .*pgbaton\.yaml"):
-            empty_machine.wait_for(never, "nothing")
+            wait_for(never, "nothing")
 
 
 def test_a_failed_assertion_fails_a_test_that_would_pass(tmp_path):

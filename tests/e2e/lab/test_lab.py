@@ -14,6 +14,7 @@ import pytest
 import net
 from lab import (PATIENCE, POSTGRES_PORT, READ_PORT, WRITE_PORT, AlwaysBareLab, Lab, Write, dsn,
                  merge, now)
+from waiting import wait_for
 
 FAKE_DAEMON = (sys.executable, str(pathlib.Path(__file__).with_name("fake_daemon.py")))
 
@@ -231,9 +232,7 @@ def test_what_a_dead_run_left_is_swept_away(tmp_path):
     net.run("ip", "netns", "add", name)
     orphan = f"setsid ip netns exec {name} sleep 1000 >/dev/null 2>&1 & echo $!"
     left = net.run("sh", "-c", orphan).strip()
-    end = time.monotonic() + PATIENCE
-    while left not in net.run("ip", "netns", "pids", name).split():
-        assert time.monotonic() < end
+    wait_for(lambda: left in net.run("ip", "netns", "pids", name).split(), "the orphan")
     dead.communicate()
     net.sweep()
     assert not os.path.exists(f"/proc/{left}")
@@ -309,10 +308,7 @@ def test_an_orphan_is_reaped_even_if_its_signal_is_missed():
         signal.raise_signal(signal.SIGCHLD)
     finally:
         signal.signal(signal.SIGCHLD, handler)
-    end = time.monotonic() + PATIENCE
-    while os.path.exists(f"/proc/{orphan}"):
-        assert time.monotonic() < end, "the orphan is still a zombie"
-        time.sleep(0.05)
+    wait_for(lambda: not os.path.exists(f"/proc/{orphan}"), "the end of the zombie")
 
 
 def test_no_module_hides_another_one():

@@ -4,7 +4,8 @@ import contextlib
 import os
 import pathlib
 import subprocess
-import time
+
+from waiting import wait_for
 
 MIRROR = pathlib.Path(__file__).resolve().parents[2] / "portable/mirror.sh"
 
@@ -83,6 +84,8 @@ class Machine:
     A later machine with the same `folder` is the next boot of this one.
     """
 
+    poll_seconds = 0.05
+
     def __init__(self, net, name, debian, folder, shared=""):
         self.name = name
         self.group = control_groups() / f"{net.prefix}{name}"
@@ -132,10 +135,7 @@ class Machine:
         return self.run("systemctl", "show", "--value", "--property", key, unit).strip()
 
     def wait_for(self, condition, seconds, what):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            assert time.monotonic() < deadline, f"{self.name}: no {what} within {seconds} s"
-            time.sleep(0.05)
+        wait_for(condition, f"{what} on {self.name}", seconds, poll_seconds=self.poll_seconds)
 
     def stop(self):
         """Like a power cut."""

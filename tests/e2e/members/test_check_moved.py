@@ -5,7 +5,8 @@ import json
 import yaml
 
 import net
-from empty_machine import SETTINGS, empty_machines, members, wait_for
+from empty_machine import SETTINGS, empty_machines, members
+from waiting import wait_for
 
 
 def test_check_sends_a_former_member_to_the_section_on_new_addresses():

@@ -5,13 +5,13 @@ import os
 import pathlib
 import signal
 import subprocess
-import time
 from collections.abc import Iterator
 
 import psycopg2
 import pytest
 
 from lab import POSTGRES_PORT, Lab, own_by_postgres
+from waiting import wait_for
 
 
 @pytest.fixture(name="whole_lab", scope="module")
@@ -147,9 +147,7 @@ def test_a_client_that_stays_with_the_old_primary(lab: Lab) -> None:
                 session.cursor().execute("CREATE TABLE t ()")
             return ("transactions_fail", "postgres") in warnings(lab)
 
-        end = time.monotonic() + 150
-        while not is_named():
-            assert time.monotonic() < end
+        wait_for(is_named, "the warning", 150, poll_seconds=0)  # The condition is the load.
         assert "execute CREATE TABLE" in lab.ctl("check", "--details", "-q", check=False).stdout
         is_named()
         said = lab.ctl("check", check=False).stdout

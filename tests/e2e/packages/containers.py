@@ -6,17 +6,18 @@ the next run builds only what has changed. The containers run in a network that 
 """
 
 import contextlib
+import functools
 import json
 import os
 import re
 import shlex
 import subprocess
-import time
 
 import pytest
 import yaml
 
 import manual
+import waiting
 from lab import ROOT, clean_environment
 from whole_machine import bootstrap, control_groups
 
@@ -25,6 +26,7 @@ BASE = "pgbaton-test-base"
 PROJECT = "lab"
 NAMES = ("n1", "n2", "n3")
 PATIENCE = 180
+wait_for = functools.partial(waiting.wait_for, seconds=PATIENCE, poll_seconds=0.3)
 PRIMARY_PORT, REPLICA_PORT = 5000, 5001
 
 # Podman's own limits may be higher than those that root has here. Not every machine has systemd,
@@ -60,14 +62,6 @@ ip link set lo up
 echo ready
 exec cat
 """
-
-
-def wait_for(condition, what):
-    deadline = time.monotonic() + PATIENCE
-    while not (found := condition()):
-        assert time.monotonic() < deadline, f"no {what}"
-        time.sleep(0.3)
-    return found
 
 
 class Host:

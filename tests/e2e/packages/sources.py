@@ -18,9 +18,10 @@ import manual
 import net
 import one_server
 import shipped
-from empty_machine import wait_for, wait_until_whole
+from empty_machine import wait_until_whole
 from from_server_helpers import ALONE, CHECK, JOIN, OF_THE_CLUSTER, SETUP, STARTED, UNDO, state
 from one_server import begin, finish, line_of, orders, sql, succeed
+from waiting import wait_for
 
 UNIT = "postgresql@15-main"
 SECOND_SITE = ("b1", "b2", "b3")

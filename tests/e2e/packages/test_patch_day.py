@@ -17,8 +17,9 @@ import net
 import one_server
 import shipped
 from controller import Controller
-from empty_machine import read_code, wait_for
+from empty_machine import read_code
 from host import BUILD
+from waiting import wait_for
 from whole_machine import Machine, bootstrap
 
 ROOT = pathlib.Path(__file__).parents[3]

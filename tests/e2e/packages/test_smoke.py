@@ -9,12 +9,12 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 
 import pytest
 
 import net
 from lab import BUILD, POSTGRES_PROGRAMS
+from waiting import wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 PROGRAMS = ("pgbaton", "pgbaton-guard", "pgbatonctl")
@@ -129,10 +129,10 @@ def test_a_failure_shows_the_end_of_the_logs_without_the_secrets_in_them(tmp_pat
 
 def test_ctrl_c_ends_the_cluster_and_gives_a_report(tmp_path, parent):
     make = begin(make_deb(tmp_path), parent)
-    deadline = time.monotonic() + SECONDS
-    while not any(parent.glob("*/home/demo/n?/postgres/data/postmaster.opts")):
-        assert make.poll() is None and time.monotonic() < deadline
-        time.sleep(0.05)
+    started = "*/home/demo/n?/postgres/data/postmaster.opts"
+    wait_for(lambda: make.poll() is not None or any(parent.glob(started)), "a server", SECONDS,
+             poll_seconds=0.05)
+    assert make.poll() is None
     os.killpg(make.pid, signal.SIGINT)
 
     report, others = finish(make)

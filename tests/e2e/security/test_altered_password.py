@@ -8,8 +8,9 @@ import pytest
 import manual
 import one_server
 import shipped
-from empty_machine import members, wait_for, wait_until_whole
+from empty_machine import members, wait_until_whole
 from one_server import begin, finish, succeed
+from waiting import wait_for
 
 pytestmark = pytest.mark.rotates
 

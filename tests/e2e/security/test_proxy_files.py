@@ -10,9 +10,10 @@ import psycopg2.errors
 import pytest
 
 import pooler
-from empty_machine import empty_machines, wait_for
+from empty_machine import empty_machines
 from lab import PATIENCE, POSTGRES_PROGRAMS, READ_PORT, STATS_PORT, WRITE_PORT
 from one_server import AS_POSTGRES, succeed
+from waiting import wait_for
 
 LOGIN = "user=postgres dbname=postgres"
 

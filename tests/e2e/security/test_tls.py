@@ -9,10 +9,11 @@ import yaml
 import authority
 import manual
 import net
-from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
+from empty_machine import SETTINGS, empty_machines, members, read_code
 from lab import merge
 from manual import here
 from tls_helpers import ENABLE, ENABLE_FROM, NAMES, SETUP, VIP, Cluster, address, finish, succeed
+from waiting import wait_for
 
 NODE_FILE = "var/lib/pgbaton/tls-node.pem"
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")

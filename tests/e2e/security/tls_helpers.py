@@ -12,9 +12,10 @@ import psycopg2
 import yaml
 
 import manual
-from empty_machine import SETTINGS, Machine, read_code, wait_for, wait_until_whole
+from empty_machine import SETTINGS, Machine, read_code, wait_until_whole
 from lab import PATIENCE, merge
 from manual import here
+from waiting import wait_for
 
 NAMES = ("n1", "n2", "n3")
 VIP = here("10.0.0.50")

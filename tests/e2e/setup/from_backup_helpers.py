@@ -4,9 +4,10 @@ import yaml
 
 import manual
 import repository as repositories
-from empty_machine import SETTINGS, members, wait_for
+from empty_machine import SETTINGS, members
 from host import POSTGRES_PROGRAMS
 from tls_helpers import succeed
+from waiting import wait_for
 
 LOST, JOIN, COPY = map(manual.here, manual.lines(manual.page("from-backup")))
 

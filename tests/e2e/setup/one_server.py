@@ -8,8 +8,9 @@ from collections.abc import Iterator
 import manual
 import net
 import shipped
-from empty_machine import Machine, empty_machines, members, read_code, wait_for
+from empty_machine import Machine, empty_machines, members, read_code
 from host import OWN_MAJOR, OWN_POSTGRES, PATIENCE
+from waiting import wait_for
 
 DATA = f"/var/lib/postgresql/{OWN_MAJOR}/main"
 ETC = f"/etc/postgresql/{OWN_MAJOR}/main"

@@ -1,7 +1,8 @@
 """The data directory is a volume of its own, right below the root directory."""
 
 import net
-from empty_machine import empty_machines, members, wait_for
+from empty_machine import empty_machines, members
+from waiting import wait_for
 
 
 def test_setup_begins_a_cluster_on_a_mount_point():

@@ -12,8 +12,9 @@ from xml.etree import ElementTree
 
 import pytest
 
-from empty_machine import SYSTEMCTL, empty_machines, members, wait_for
+from empty_machine import SYSTEMCTL, empty_machines, members
 from lab import ROOT
+from waiting import wait_for
 
 CODE = "abcdefghijklmnopqrstuvwx"
 NODE_PORTS = {2222, 2223, 5432, 8008}

@@ -10,9 +10,10 @@ import yaml
 import manual
 import one_server
 import shipped
-from empty_machine import empty_machines, wait_for, wait_until_whole
+from empty_machine import empty_machines, wait_until_whole
 from lab import PATIENCE, ROOT
 from one_server import begin, finish, sql, succeed
+from waiting import wait_for
 
 COUNT = "synchronous_node_count"
 

@@ -10,12 +10,13 @@ import pytest
 import net
 import repository as repositories
 import shipped
-from empty_machine import SETTINGS, empty_machines, read_code, wait_for, wait_until_whole
+from empty_machine import SETTINGS, empty_machines, read_code, wait_until_whole
 from from_backup_helpers import (
     COPY, HOME, JOIN, LOST, ROWS, SPACE, as_postgres, await_primary, config, refuse, sql)
 from host import PATIENCE, POSTGRES_PROGRAMS
 from operation_driver import steps_of
 from tls_helpers import finish, succeed
+from waiting import wait_for
 
 NAMES = ("n1", "n2", "n3")
 PUSH = "pgbackrest --stanza=ha --repo1-path=/srv/backup --pg1-path=$PWD archive-push %p"

@@ -9,10 +9,11 @@ import net
 import release
 import repository as repositories
 import shipped
-from empty_machine import empty_machines, wait_for
+from empty_machine import empty_machines
 from from_backup_helpers import COPY, ROWS, as_postgres, await_primary, config, refuse, sql
 from s3 import S3
 from tls_helpers import succeed
+from waiting import wait_for
 
 FROM_BUCKET = COPY.replace("/srv/backup", "pgbackrest.conf")
 LOST = f"pgbatonctl setup new={net.SUBNET}2 --tls --from-backup pgbackrest.conf --lost --force"

@@ -9,12 +9,13 @@ import yaml
 import manual
 import one_server
 import shipped
-from empty_machine import SETTINGS, members, wait_for, wait_until_whole
+from empty_machine import SETTINGS, members, wait_until_whole
 from from_server_helpers import (
     ALONE, CHECK, JOIN, OF_THE_CLUSTER, SETUP, STARTED, UNDO, shop, state)
 from host import OWN_MAJOR, OWN_POSTGRES, ROOT
 from one_server import CONTENT, DATA, ETC, begin, finish, refuse, sql, succeed
 from operation_driver import steps_of
+from waiting import wait_for
 
 
 if int(OWN_MAJOR) >= 17:  # `setup` prepares these versions for slots that survive a failover.

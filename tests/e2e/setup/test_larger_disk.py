@@ -6,8 +6,9 @@ import pytest
 
 import manual
 import net
-from empty_machine import empty_machines, members, read_code, wait_for, wait_until_whole
+from empty_machine import empty_machines, members, read_code, wait_until_whole
 from host import POSTGRES_PROGRAMS
+from waiting import wait_for
 
 HOME = "/var/lib/postgresql"
 DISK = "/var/lib/disk.img"

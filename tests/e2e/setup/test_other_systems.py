@@ -8,9 +8,10 @@ import json
 
 import pytest
 
-from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
+from empty_machine import SETTINGS, empty_machines, members, read_code
 from lab import POSTGRES_PROGRAMS
 from quick_start import major_version
+from waiting import wait_for
 
 MAJOR = int(major_version())
 ALONE = "n1=10.77.0.1"

@@ -11,8 +11,9 @@ import sys
 
 import pytest
 
-from empty_machine import SYSTEMCTL, empty_machines, members, wait_for
+from empty_machine import SYSTEMCTL, empty_machines, members
 from lab import REST_PORT, ROOT
+from waiting import wait_for
 
 sys.path.append(str(ROOT / "tests/bench"))
 

@@ -12,10 +12,11 @@ import psycopg2
 import pytest
 
 import net
-from empty_machine import SYSTEMCTL, empty_machines, members, read_code, wait_for, wait_until_whole
+from empty_machine import SYSTEMCTL, empty_machines, members, read_code, wait_until_whole
 from host import PATIENCE
 from lab import POSTGRES_PORT, REST_PORT, ROOT
 from one_server import finish, sql, succeed
+from waiting import wait_for
 
 sys.path.append(str(ROOT / "tests/bench"))
 

@@ -4,8 +4,9 @@ import re
 
 import pytest
 
-from empty_machine import SETTINGS, empty_machines, members, wait_for, wait_until_whole
+from empty_machine import SETTINGS, empty_machines, members, wait_until_whole
 from one_server import begin, finish, refuse, succeed
+from waiting import wait_for
 
 NAMES = ("n1", "n2", "n3")
 

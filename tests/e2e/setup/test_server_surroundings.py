@@ -9,11 +9,11 @@ import yaml
 
 import one_server
 import shipped
-from empty_machine import wait_for
 from from_server_helpers import ALONE, STARTED, UNDO, shop, state
 from host import OWN_MAJOR
 from one_server import DATA, ETC, refuse, sql, succeed
 from release import Release
+from waiting import wait_for
 
 CONVERT = f"{ALONE} --ttl 10"
 CHECK = f"{CONVERT} --check"

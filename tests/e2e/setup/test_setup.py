@@ -9,9 +9,10 @@ import pytest
 
 import manual
 import net
-from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
+from empty_machine import SETTINGS, empty_machines, members, read_code
 from host import OWN_MAJOR
 from lab import ROOT, PATIENCE
+from waiting import wait_for
 
 NAMES = ("n1", "n2", "n3")
 VIP = "10.77.0.50"

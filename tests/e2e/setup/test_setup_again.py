@@ -3,8 +3,9 @@
 import pytest
 import yaml
 
-from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
+from empty_machine import SETTINGS, empty_machines, members, read_code
 from lab import PATIENCE
+from waiting import wait_for
 
 HOSTS = ("n1", "n2", "n3", "new")
 NODES = [f"{name}={name}.example" for name in HOSTS[:3]]

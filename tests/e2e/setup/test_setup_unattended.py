@@ -7,9 +7,10 @@ import pytest
 
 import manual
 import net
-from empty_machine import SETTINGS, empty_machines, members, wait_for
+from empty_machine import SETTINGS, empty_machines, members
 from lab import PATIENCE, ROOT
 from machines import Machines
+from waiting import wait_for
 
 NAMES = ("n1", "n2", "n3")
 CODE = "root/pgbaton.code"

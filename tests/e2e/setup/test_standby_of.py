@@ -8,13 +8,14 @@ import yaml
 
 import manual
 import one_server
-from empty_machine import SETTINGS, wait_for, wait_until_whole
+from empty_machine import SETTINGS, wait_until_whole
 from from_server_helpers import OF_THE_CLUSTER, shop
 from host import OWN_MAJOR
 from lab import PASSWORD, POSTGRES_PROGRAMS, BareLab, dsn
 from net import SUBNET
 from one_server import CONTENT, begin, finish, line_of, refuse, sql, succeed
 from standby_cluster_helpers import SITE_B, follow, join, start_other_site
+from waiting import wait_for
 
 INVITE = line_of("standby-cluster", "invite-cluster b")
 SETUP = line_of("standby-cluster", "--standby-of")

@@ -6,10 +6,11 @@ import shutil
 import pytest
 import yaml
 
-from empty_machine import SETTINGS, empty_machines, members, read_code, wait_for
+from empty_machine import SETTINGS, empty_machines, members, read_code
 from host import OWN_MAJOR
 from lab import PATIENCE
 from one_server import sql, succeed
+from waiting import wait_for
 
 MEGABYTES = {"n1": 2048, "n2": 2048, "n3": 1024, "n4": 512}
 FIRST = ("n1", "n2", "n3")

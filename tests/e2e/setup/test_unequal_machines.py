@@ -4,9 +4,10 @@ import pytest
 
 import manual
 import one_server
-from empty_machine import SETTINGS, members, wait_for, wait_until_whole
+from empty_machine import SETTINGS, members, wait_until_whole
 from host import OWN_MAJOR, OWN_POSTGRES
 from one_server import begin, finish, refuse, sql, succeed
+from waiting import wait_for
 
 pytestmark = pytest.mark.rotates
 

@@ -8,8 +8,8 @@ import pytest
 import manual
 import net
 import one_server
-from empty_machine import wait_for
 from one_server import begin, finish, refuse, sql, succeed
+from waiting import wait_for
 
 pytestmark = pytest.mark.rotates
 

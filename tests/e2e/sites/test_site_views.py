@@ -6,8 +6,9 @@ import pytest
 
 import net
 from browser import Browser
-from empty_machine import SETTINGS, empty_machines, members, wait_for
+from empty_machine import SETTINGS, empty_machines, members
 from lab import PATIENCE, REST_PORT
+from waiting import wait_for
 
 SITES = {"n1": "dc1", "n2": "dc2", "n3": "dc3"}
 CODE = ("--code-file", "/run/code")

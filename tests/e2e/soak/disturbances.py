@@ -6,7 +6,6 @@ Each disturbance is a function of the lab and of a replica. soak_life.py and tes
 import concurrent.futures
 import contextlib
 import ssl
-import time
 
 import authority
 import soak_chores
@@ -14,6 +13,7 @@ import switchover
 from lab import PATIENCE, SLOW_POLL_SECONDS, Lab, now, own_by_postgres
 from stays_helpers import kill_a_backend, next_primary, switch_wal
 from suspension_helpers import cut_all_links, wait_for_state
+from waiting import wait_for
 
 OF_THE_MACHINE = ["clock_not_kept", "watchdog_missing", "disk_low"]  # For accept_findings.
 KILLS = []  # When a disturbance has let PostgreSQL crash.
@@ -154,7 +154,5 @@ def troubles(lab):
 
 
 def wait_until_ok(lab):
-    end = now() + 2 * PATIENCE
-    while found := troubles(lab):
-        assert now() < end, f"the verdict does not become ok: {found}"
-        time.sleep(SLOW_POLL_SECONDS)
+    wait_for(lambda: not troubles(lab), "the verdict ok", 2 * PATIENCE, state=lambda: troubles(lab),
+             poll_seconds=SLOW_POLL_SECONDS)

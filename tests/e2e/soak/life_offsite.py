@@ -17,6 +17,7 @@ from life_helpers import Life, moment_of
 from quick_start import QuickStartLab
 from repository import skip_unless_it_knows_postgresql
 from s3 import S3
+from waiting import wait_for
 
 STORE = "store"
 PROMISE = re.compile(r"repo2 \(encrypted\): .* to at least (\S+)\.")
@@ -91,10 +92,9 @@ def check_local_repository(life):
     life.lab.sql(None, "SELECT pg_current_xact_id()")
     [(segment, _)] = life.lab.sql(
         None, "SELECT pg_walfile_name(pg_create_restore_point('test')), pg_switch_wal()")
-    end = time.monotonic() + 3 * PATIENCE  # Calls to a lost bucket hang, for several files in turn.
-    while not life.lab.repository.has(segment):
-        assert time.monotonic() < end, f"repo1 does not get {segment}"
-        time.sleep(0.5)
+    # Calls to a lost bucket hang, for several files in turn.
+    wait_for(lambda: life.lab.repository.has(segment), f"{segment} in repo1", 3 * PATIENCE,
+             poll_seconds=0.5)
     life.archived = time.time()
     life.check_copy(moment)
 

@@ -7,9 +7,10 @@ import pytest
 
 import manual
 import one_server
-from empty_machine import empty_machines, wait_for
+from empty_machine import empty_machines
 from host import POSTGRES_PROGRAMS, ROOT
 from one_server import sql, succeed
+from waiting import wait_for
 
 SETUP = manual.here("pgbatonctl setup n1=10.0.0.1 --postgresql 15 --ttl 10")
 UPGRADE = "pgbatonctl upgrade --to 18 --force"

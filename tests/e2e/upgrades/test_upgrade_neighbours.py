@@ -13,13 +13,14 @@ import manual
 import one_server
 import repository as repositories
 import shipped
-from empty_machine import SYSTEMCTL, members, wait_for, wait_until_whole
+from empty_machine import SYSTEMCTL, members, wait_until_whole
 from from_server_helpers import STARTED
 from host import PATIENCE
 from lab import READ_PORT, ROOT, WRITE_PORT
 from one_server import begin, finish, sql, succeed
 from release import NEWEST
 from upgrade_setup_helpers import install_release, install_this_build
+from waiting import wait_for
 
 sys.path.append(str(ROOT / "tests/bench"))
 

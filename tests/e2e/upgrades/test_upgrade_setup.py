@@ -9,12 +9,13 @@ import pytest
 import manual
 import one_server
 import repository as repositories
-from empty_machine import wait_for, wait_until_whole
+from empty_machine import wait_until_whole
 from from_server_helpers import ALONE, STARTED, UNDO, shop, state
 from host import PATIENCE
 from one_server import CONTENT, begin, finish, refuse, sql, succeed
 from release import WITH_SOURCES, long_unless_newest
 from upgrade_setup_helpers import install_release, install_this_build
+from waiting import wait_for
 
 pytestmark = pytest.mark.parametrize("release", long_unless_newest(WITH_SOURCES), ids=str)
 
