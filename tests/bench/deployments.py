@@ -24,6 +24,7 @@ import repository
 import scenarios
 import shipped
 import slow_archive
+import systemctl
 import systems
 
 ADDRESS = f"{net.SUBNET}50"
@@ -209,8 +210,8 @@ class Deployment(abc.ABC):
                 self.reboot(name)
 
 
-def systemctl() -> str:
-    """That of the tests, with all capabilities that the real service has when `vip` is set."""
+def services() -> str:
+    """Those of the tests, with all capabilities that the real service has when `vip` is set."""
     conf = lab.ROOT / "conf"
     units = (conf / "pgbaton.service").read_text() + (conf / "vip.conf").read_text()
     granted = " ".join(re.findall(r"^AmbientCapabilities=(.*)", units, re.MULTILINE)).lower()
@@ -218,8 +219,7 @@ def systemctl() -> str:
     ours = re.search(r"^Capability bounding set: (.*)", net.run("setpriv", "--dump"), re.MULTILINE)
     assert ours, "setpriv --dump names no capabilities"
     names = [name for name in granted.replace("cap_", "").split() if name in ours[1].split(",")]
-    script = re.sub(r"caps=\+\S+", "caps=+" + ",+".join(names), empty_machine.SYSTEMCTL)
-    return script.replace("esac\n", f"{pgbouncers.SYSTEMCTL_CASES}esac\n")
+    return re.sub(r"caps=\+\S+", "caps=+" + ",+".join(names), pgbouncers.SERVICES)
 
 
 def mount_repository(machine: Any) -> None:
@@ -312,8 +312,7 @@ class Baton(Deployment):
         programs.mkdir()
         for program in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
             shutil.copy(self.build / program, programs)
-        (programs / "systemctl").write_text(systemctl())
-        (programs / "systemctl").chmod(0o755)
+        systemctl.install(programs, services())
         slow_archive.install(programs)
         self.cluster.wrappers = programs
         code = secrets.token_hex(16)

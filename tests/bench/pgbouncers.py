@@ -10,6 +10,7 @@ from typing import Any
 
 import lab
 import pooler
+import systemctl
 import systems
 
 PROGRAM = "/usr/sbin/pgbouncer"
@@ -20,8 +21,20 @@ WATCH_UNIT = "pgbaton-pgbouncer-watch.service"
 WATCH_LOG = "var/log/pgbouncer-watch"
 PORT_FILE = "run/pgbaton-pgbouncer/port.ini"
 
-# What the `systemctl` of such a machine does for the watcher of that command.
-WATCH_CASES = f"""\
+# What the `systemctl` of such a machine does for the daemon and for the watcher. That command
+# replaces the daemon. Like systemd, the script reports a new daemon only when it listens.
+DAEMON_AND_WATCHER = systemctl.DAEMON + f"""\
+"show --property=MainPID,"*)
+    echo "MainPID=$(cat /run/pgbaton.pid)"
+    printf '%s\\n' ActiveState=active Restart=always KillMode=process
+    ;;
+"kill --kill-who=main --signal=KILL pgbaton")
+    read -r pid </run/pgbaton.pid
+    kill -KILL "$pid" && tail --pid="$pid" --sleep-interval=0.05 -f /dev/null
+    "$0" enable --now pgbaton
+    timeout {lab.PATIENCE} sh -c \\
+        'until ss -Hltn sport = :{lab.REST_PORT} | grep -q .; do sleep 0.05; done'
+    ;;
 "stop {WATCH_UNIT}")
     if read -r pid 2>/dev/null </run/watch.pid && kill "$pid"; then
         tail --pid="$pid" --sleep-interval=0.05 -f /dev/null
@@ -36,21 +49,9 @@ WATCH_CASES = f"""\
     ;;
 """
 
-# And for PgBouncer, which starts again whenever it ends. The command also replaces the daemon. Like
-# systemd, the script tells of a new daemon only when that listens. After a boot, `boot` does what
-# the drop-in does.
-SYSTEMCTL_CASES = f"""\
-"show --property=MainPID,"*)
-    echo "MainPID=$(cat /run/pgbaton.pid)"
-    printf '%s\\n' ActiveState=active Restart=always KillMode=process
-    ;;
-"kill --kill-who=main --signal=KILL pgbaton")
-    read -r pid </run/pgbaton.pid
-    kill -KILL "$pid" && tail --pid="$pid" --sleep-interval=0.05 -f /dev/null
-    "$0" enable --now pgbaton
-    timeout {lab.PATIENCE} sh -c \\
-        'until ss -Hltn sport = :{lab.REST_PORT} | grep -q .; do sleep 0.05; done'
-    ;;
+# The same, with a PgBouncer that starts again whenever it ends. After a boot, `boot` does what the
+# drop-in does.
+SERVICES = DAEMON_AND_WATCHER + f"""\
 "show --value -p LoadState {UNIT}") echo loaded ;;
 "show --value -p User {UNIT}") echo postgres ;;
 "show --value -p MainPID {UNIT}") cat /{PID_FILE} 2>/dev/null || echo 0 ;;
@@ -83,7 +84,9 @@ SYSTEMCTL_CASES = f"""\
     install -o postgres /dev/null /{PORT_FILE}
     "$0" restart {UNIT} && "$0" restart {WATCH_UNIT}
     ;;
-{WATCH_CASES}"""
+"""
+# The unit was disabled before `pgbouncer enable`, so `disable` stops PgBouncer.
+WAS_DISABLED = systemctl.answer("show --value -p UnitFileState *", "disabled")
 
 
 @functools.cache

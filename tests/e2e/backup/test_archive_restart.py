@@ -4,6 +4,7 @@ import signal
 
 import pytest
 
+import systemctl
 from lab import Lab
 from repository import archive_a_segment
 from switchover import switch_over
@@ -22,9 +23,7 @@ def lab_under_systemd():
     """A stand-in for systemctl prints the file `jobs`, and fails without it."""
     lab = Lab(dcs={"ttl": 8})
     lab.environment = lab.environment | {"INVOCATION_ID": "0123"}
-    systemctl = lab.dir / "programs" / "systemctl"
-    systemctl.write_text(f'#!/bin/sh\n[ "$1" = list-jobs ] && exec cat {lab.dir}/jobs\n')
-    systemctl.chmod(0o755)
+    systemctl.install(lab.dir / "programs", f"list-jobs*) cat {lab.dir}/jobs ;;")
     with lab:
         yield lab
 

@@ -14,7 +14,8 @@ import psycopg2
 import pytest
 import yaml
 
-from empty_machine import SYSTEMCTL, empty_machines, members, wait_until_whole
+import systemctl
+from empty_machine import empty_machines, members, wait_until_whole
 from lab import PATIENCE, ROOT
 from one_server import AS_POSTGRES, finish, sql, succeed
 from waiting import wait_for
@@ -101,8 +102,7 @@ class Site:
 def make_site():
     with empty_machines([*NAMES, "n4", "client"]) as machines:
         site = Site(machines)
-        (site.first.programs / "systemctl").write_text(
-            SYSTEMCTL.replace("esac\n", f"{pgbouncers.SYSTEMCTL_CASES}esac\n"))
+        systemctl.install(site.first.programs, pgbouncers.SERVICES)
         nodes = " ".join(f"{name}={site.net.addresses[name]}" for name in NAMES)
         site.invite(f"setup --ttl 20 {nodes}", NAMES[1:])
         site.sql("CREATE ROLE dba;" + "".join(

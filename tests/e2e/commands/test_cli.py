@@ -13,6 +13,7 @@ import threading
 import pytest
 import yaml
 
+import systemctl
 from cli_helpers import CTL, TABLE, dead_url, make_certificate, make_upgraded, refused, secure, well
 from cli_helpers import make_cluster  # noqa: F401
 
@@ -1456,9 +1457,7 @@ def test_upgrade_done_goes_on_where_a_power_cut_has_ended_it(cluster, tmp_path, 
 
 def take_back(cluster, folder):
     """On a machine without systemd."""
-    (folder / "stub").mkdir()
-    (folder / "stub/systemctl").write_text("#!/bin/sh\nexit 127\n")
-    (folder / "stub/systemctl").chmod(0o755)
+    systemctl.install(folder / "stub", systemctl.NO_SYSTEMD)
     return cluster.ctl("upgrade", "--to", "18", "--back", "--bin-dir", str(folder / "18/bin"),
                        env={"PATH": f"{folder}/stub:{os.environ['PATH']}"})
 

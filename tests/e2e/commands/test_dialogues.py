@@ -11,6 +11,7 @@ import shutil
 import pytest
 import yaml
 
+import systemctl
 from cli_helpers import CTL, Cluster, dead_url
 from lab import POSTGRES_PROGRAMS
 from net import Net, make_dir, remove_dir
@@ -35,9 +36,8 @@ def make_cluster(tmp_path_factory):
     cluster.answer_all("GET /config", 200, {"ttl": 30}, ("ETag", '"7"'))
     cluster.answer_all("GET /state", 200, {"name": "n2", "members": []})
     (cluster.folder / "editor").write_text(EDITOR)
-    (cluster.folder / "systemctl").write_text("#!/bin/sh\n")
     (cluster.folder / "editor").chmod(0o755)
-    (cluster.folder / "systemctl").chmod(0o755)
+    systemctl.install(cluster.folder)
     yield cluster
     for node in cluster.nodes.values():
         node.close()

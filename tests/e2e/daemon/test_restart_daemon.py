@@ -13,20 +13,18 @@ import subprocess
 
 import pytest
 
+import systemctl
 from cli_helpers import Node
 from lab import BUILD, ROOT, BareLab
 
 # A daemon takes SIGUSR2 unless the file `hangs` is there. The file `answer` has its new status.
-SYSTEMCTL = """#!/bin/sh
-cd "$(dirname "$0")"
-case "$*" in
+SERVICE = """\
 "show --value"*) sed -n "s/^${3#*=}=//p" properties ;;
 "show "*) cat service ;;
 show-environment) echo LANG=C.UTF-8 ;;
 cat*) cat unit ;;
-kill*USR2*) echo "$*" >>killed && { [ -e hangs ] || sed -i "s/since 1/$(cat answer)/" service; } ;;
-kill*) echo "$*" >>killed && sed -i s/MainPID=7/MainPID=8/ service ;;
-esac
+kill*USR2*) [ -e hangs ] || sed -i "s/since 1/$(cat answer)/" service ;;
+kill*) sed -i s/MainPID=7/MainPID=8/ service ;;
 """
 SHIPPED = "MainPID=7\nActiveState=active\nRestart=always\nKillMode=process\n"
 OFFERS = SHIPPED + "StatusText=running since 1\n"
@@ -60,8 +58,7 @@ def restart_daemon(folder, service=SHIPPED, more_settings="", before=":", api=No
 
     `api` is the address of the running daemon. Without it they have no network.
     """
-    (folder / "systemctl").write_text(SYSTEMCTL)
-    (folder / "systemctl").chmod(0o755)
+    systemctl.install(folder, SERVICE)
     (folder / "service").write_text(service)
     (folder / "answer").write_text("since 2")
     (folder / "properties").write_text(PROPERTIES)
@@ -101,7 +98,7 @@ def test_the_daemon_is_killed_only_if_it_cannot_replace_itself(tmp_path, service
     result = restart_daemon(tmp_path, service, before=before)
     assert result.returncode == 0, result
     assert result.stdout == "A new daemon is running on this node.\n", result
-    assert (tmp_path / "killed").read_text() == signals
+    assert systemctl.calls(tmp_path, "kill") == signals
     assert ("warnings" in result.stderr) == (KILL in signals)
 
 
@@ -115,14 +112,14 @@ def test_nothing_is_killed_if_no_new_daemon_would_take_over(
         tmp_path, service, more_settings, reason):
     result = restart_daemon(tmp_path, service, more_settings)
     assert result.returncode == 1 and reason in result.stderr, result
-    assert not (tmp_path / "killed").exists()
+    assert not systemctl.calls(tmp_path, "kill")
 
 
 def test_a_daemon_that_refuses_the_installed_program_is_not_killed(tmp_path):
     before = 'note "$@"; echo "since 1; not replaced at 2" >answer'
     result = restart_daemon(tmp_path, OFFERS, before=before)
     assert result.returncode == 1 and "the old daemon keeps running" in result.stderr, result
-    assert (tmp_path / "killed").read_text() == ASK
+    assert systemctl.calls(tmp_path, "kill") == ASK
 
 
 @pytest.mark.parametrize("own, other, is_heard, too_old", [
@@ -142,10 +139,10 @@ def test_no_daemon_is_upgraded_while_it_hears_a_member_that_is_too_old(
         result = restart_daemon(tmp_path, OFFERS, before='note "$@"', api=f"127.0.0.1:{node.port}")
     if too_old:
         assert result.returncode == 1 and too_old in result.stderr, result
-        assert not (tmp_path / "killed").exists()
+        assert not systemctl.calls(tmp_path, "kill")
     else:
         assert (result.returncode, result.stderr) == (0, ""), result
-        assert (tmp_path / "killed").read_text() == ASK
+        assert systemctl.calls(tmp_path, "kill") == ASK
 
 
 def looks(pid):

@@ -17,35 +17,11 @@ import yaml
 
 import deaths
 import net
+import systemctl
 from host import BUILD, PATIENCE, clean_environment
 from waiting import wait_for
 
 SETTINGS = "etc/pgbaton/pgbaton.yaml"
-
-AS_THE_SERVICE = (
-    "env HOME=/var/lib/postgresql setpriv --reuid=postgres --regid=postgres --init-groups"
-    " --inh-caps=+net_admin,+net_raw --ambient-caps=+net_admin,+net_raw")
-
-SYSTEMCTL = f"""#!/bin/sh
-case "$*" in
-"enable --now"*pgbaton)
-    rm -f /run/pgbaton.status
-    (setsid sh -c '
-        first=$(cat /run/pgbaton.pid) # If it still runs, the second daemon is meant to fail.
-        setsid {AS_THE_SERVICE} pgbaton /{SETTINGS} >>/var/log/pgbaton 2>&1 &
-        echo $! >/run/pgbaton.pid
-        exec >&-
-        wait $!
-        status=$?
-        kill -0 "$first" || echo $status >/run/pgbaton.status' </dev/null 2>/dev/null &) | cat
-    ;;
-"stop pgbaton" | "disable --now pgbaton")
-    rm -f /run/pgbaton.status
-    read -r pid </run/pgbaton.pid
-    kill "$pid" && timeout 90 tail --pid="$pid" --sleep-interval=0.05 -f /dev/null
-    ;;
-esac
-"""
 
 
 class Machine:
@@ -118,8 +94,7 @@ def install(folder, starts_daemons):
     programs.mkdir()
     for name in ("pgbaton", "pgbaton-guard", "pgbatonctl"):
         shutil.copy(BUILD / name, programs)
-    (programs / "systemctl").write_text(SYSTEMCTL if starts_daemons else "#!/bin/sh\n")
-    (programs / "systemctl").chmod(0o755)
+    systemctl.install(programs, systemctl.DAEMON if starts_daemons else "")
     return programs
 
 

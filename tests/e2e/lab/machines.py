@@ -18,6 +18,7 @@ import psycopg2
 import yaml
 
 import net
+import systemctl
 from lab import (API_PASSWORD, API_USER, BUILD, PATIENCE, POSTGRES_PROGRAMS, AlwaysBareLab,
                  clean_environment, merge, own_by_postgres)
 
@@ -52,26 +53,6 @@ mount --bind "$MACHINE/pgbackrest.conf" /etc/pgbackrest.conf 2>/dev/null || true
 rm -f "$MACHINE"/*.pid
 echo
 while :; do sleep 1000 & wait; done
-"""
-SYSTEMCTL = """#!/bin/sh
-runs() { grep -qs '^State:.[^Z]' "/proc/$(cat "$MACHINE/$1.pid" 2>/dev/null || echo none)/status"; }
-start() {
-    runs "$1" && return
-    # shellcheck disable=SC2046
-    setsid setpriv --reuid=postgres --regid=postgres --init-groups env -i PATH="$PATH" \\
-        HOME=/var/lib/postgresql $(cat "$MACHINE/$1.env" 2>/dev/null) "$@" \\
-        </dev/null >>"$MACHINE/$1.log" 2>&1 &
-    echo $! >"$MACHINE/$1.pid"
-}
-case "$*" in
-"disable --now "*)
-    runs "$3" && kill "$(cat "$MACHINE/$3.pid")"
-    while runs "$3"; do sleep 0.05; done
-    ;;
-"enable --now --no-block pgbaton") start pgbaton /etc/pgbaton/pgbaton.yaml ;;
-"start patroni") start patroni /etc/patroni/config.yml ;;
-*) exit 1 ;;
-esac
 """
 
 
@@ -181,8 +162,7 @@ class Machines(AlwaysBareLab):
         own_by_postgres(self.dir / "shared")
         for program in ("pgbaton", "pgbaton-guard", "pgbatonctl"):  # Where its user can read them.
             shutil.copy(BUILD / program, self.dir / "bin")
-        (self.dir / "bin/systemctl").write_text(SYSTEMCTL)
-        (self.dir / "bin/systemctl").chmod(0o755)
+        systemctl.install(self.dir / "bin", systemctl.PATRONI_AND_DAEMON)
         self.machines = {name: Machine(self, name) for name in (*names, *outsiders)}
 
     def __getitem__(self, name):

@@ -11,9 +11,10 @@ import shutil
 import subprocess
 
 import shipped
-from empty_machine import AS_THE_SERVICE, SETTINGS, Machine, install, read_code
+from empty_machine import SETTINGS, Machine, install, read_code
 from lab import PASSWORD, PATIENCE, POSTGRES_PROGRAMS, Lab, dsn
 from repository import Repository
+from systemctl import AS_THE_SERVICE
 
 
 class QuickStartLab(Lab):

@@ -14,23 +14,11 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
 
+import systemctl  # noqa: E402
 import systems  # noqa: E402
 from lab import BUILD, PATIENCE, clean_environment  # noqa: E402
 from machines import LAYERS  # noqa: E402
 
-SYSTEMCTL = """#!/bin/sh
-case "$*" in
-"disable --now patroni")
-    kill $PATRONI
-    while grep -qs '^State:.[^Z]' /proc/$PATRONI/status; do sleep 0.05; done
-    ;;
-"enable --now --no-block pgbaton")
-    setsid setpriv --reuid=postgres --regid=postgres --init-groups pgbaton /etc/pgbaton/pgbaton.yaml \\
-        </dev/null >>/etc/pgbaton/log 2>&1 &
-    ;;
-*) exit 1 ;;
-esac
-"""
 MOUNT = LAYERS + """
 mkdir -p /etc/pgbaton /var/lib/pgbaton
 mount --bind "$MACHINE/etc" /etc/pgbaton
@@ -47,7 +35,7 @@ def patroni_lab():
         lab.start()
         lab.wait_until_healthy()
         yield lab
-        for log in lab.dir.glob("*/machine/etc/log"):  # pytest shows it after a failure.
+        for log in lab.dir.glob("*/machine/pgbaton.log"):  # pytest shows it after a failure.
             print(log, log.read_text()[-5000:])
 
 
@@ -60,14 +48,13 @@ def pgbatonctl(lab, name, *words):
         (machine / folder).chmod(0o755)
     for folder in ("etc", "var"):  # As the package makes them.
         shutil.chown(machine / folder, "postgres")
-    (machine / "bin/systemctl").write_text(SYSTEMCTL)
-    (machine / "bin/systemctl").chmod(0o755)
+    systemctl.install(machine / "bin", systemctl.PATRONI_AND_DAEMON)
+    (machine / "patroni.pid").write_text(f"{node.daemon.pid}\n")
     for program in ("pgbaton", "pgbaton-guard", "pgbatonctl"):  # Where its user can read them.
         if not (machine / "bin" / program).exists():
             shutil.copy(BUILD / program, machine / "bin")
     env = clean_environment() | {
         "MACHINE": str(machine),
-        "PATRONI": str(node.daemon.pid),
         "PATH": f"{machine}/bin:/usr/bin:/bin:/usr/sbin:/sbin",
     }
     command = ["unshare", "--mount", "sh", "-ec", MOUNT, "sh", "pgbatonctl", *words]

@@ -12,7 +12,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from empty_machine import SYSTEMCTL, empty_machines, members
+import systemctl
+from empty_machine import empty_machines, members
 from lab import ROOT
 from waiting import wait_for
 
@@ -57,8 +58,7 @@ def close(machine, action):
 
 def turn_on_firewalld(machine):
     (machine.root / "etc/firewalld").mkdir()
-    (machine.programs / "systemctl").write_text(
-        SYSTEMCTL.replace("esac\n", '"is-active firewalld") echo active ;;\nesac\n'))
+    systemctl.install(machine.programs, systemctl.DAEMON, systemctl.unit("firewalld", "active"))
     (machine.programs / "firewall-cmd").write_text(FIREWALL_CMD)
     (machine.programs / "firewall-cmd").chmod(0o755)
     close(machine, "REJECT --reject-with icmp-admin-prohibited")
@@ -186,7 +186,7 @@ def test_a_firewall_that_is_open_off_or_broken_fails_no_command(machines):
     assert rules(n1) == {"n2": NODE_PORTS} and "firewall" not in advice()
     shell(n1, "touch /etc/broken")
     assert "could not be read" in advice()
-    (n1.programs / "systemctl").write_text(SYSTEMCTL)
+    systemctl.install(n1.programs, systemctl.DAEMON)
     assert "firewall" not in advice()
 
 

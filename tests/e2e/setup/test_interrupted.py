@@ -9,6 +9,7 @@ import signal
 
 import pytest
 
+import systemctl
 from cli_helpers import make_cluster, make_upgraded, refused  # noqa: F401
 from empty_machine import read_code
 from interrupted_helpers import FIRST, OTHER, assert_taken_over, needs_patroni, told_by
@@ -20,11 +21,9 @@ from major_upgrade_helpers import DCS
 
 
 # It holds up the verb for which there is a file /srv/hold-VERB.
-SLOW_SYSTEMCTL = """#!/bin/sh
-touch "/srv/at-$1"
-while [ -e "/srv/hold-$1" ]; do sleep 0.05; done
-PATH=${PATH#*:} exec systemctl "$@"
-"""
+HOLD = """*) touch "/srv/at-$1"
+    while [ -e "/srv/hold-$1" ]; do sleep 0.05; done
+    PATH=${PATH#*:} exec systemctl "$@" ;;"""
 
 
 def adopt(machine, options):
@@ -51,8 +50,7 @@ def take_over_until(lab, verb):
     """n1 stands at this verb of systemctl. Returns both commands and the ids of their workers."""
     lab.start_patroni()
     lab.sql("n1", "CREATE TABLE t AS SELECT 1 AS n")
-    lab["n1"].path("/srv/systemctl").write_text(SLOW_SYSTEMCTL)
-    lab["n1"].path("/srv/systemctl").chmod(0o755)
+    systemctl.install(lab["n1"].path("/srv"), HOLD)
     lab["n1"].path(f"/srv/hold-{verb}").touch()
     first = adopt(lab["n1"], FIRST)
     code = read_code(first)

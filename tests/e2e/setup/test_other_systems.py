@@ -8,6 +8,7 @@ import json
 
 import pytest
 
+import systemctl
 from empty_machine import SETTINGS, empty_machines, members, read_code
 from lab import POSTGRES_PROGRAMS
 from quick_start import major_version
@@ -28,9 +29,6 @@ cp --remove-destination "$1"/* "$2"
 ln -s "${1%/bin}"/lib/*.so "$2/../lib"
 rm -r /usr/lib/postgresql/*/bin
 [ -z "$3" ] || touch "$3"
-"""
-SYSTEMCTL = """#!/bin/sh
-[ "$*" != "is-enabled {unit}" ] || echo enabled
 """
 
 
@@ -156,7 +154,7 @@ def test_check_names_the_service_of_pgdg_that_would_take_the_port(machines):
     machine = machines["n1"]
     move_programs(machine, f"/usr/pgsql-{MAJOR}/bin")
     assert machine.run("pgbatonctl", "setup", ALONE)[0] == 0
-    (machine.programs / "systemctl").write_text(SYSTEMCTL.format(unit=f"postgresql-{MAJOR}"))
+    systemctl.install(machine.programs, systemctl.unit(f"postgresql-{MAJOR}", "enabled"))
     assert f"`systemctl disable postgresql-{MAJOR}`" in finding(
         machine, "postgresql_service_enabled")
     assert f"sudo systemctl disable postgresql-{MAJOR}\n" in machine.run(
@@ -169,7 +167,7 @@ def add_stopped_server(machine, unit, port=5432, start="auto"):
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "postgresql.conf").write_text(f"port = {port}\t# (change requires restart)\n")
     (folder / "start.conf").write_text(f"# auto, manual or disabled\n\n{start}\n")
-    (machine.programs / "systemctl").write_text(SYSTEMCTL.format(unit=unit))
+    systemctl.install(machine.programs, systemctl.unit(unit, "enabled"))
 
 
 def test_setup_names_a_server_of_debian_only_if_a_boot_gives_it_the_port(machines):

@@ -11,8 +11,9 @@ import sys
 
 import pytest
 
-from empty_machine import SYSTEMCTL, empty_machines, members
-from lab import REST_PORT, ROOT
+import systemctl
+from empty_machine import empty_machines, members
+from lab import ROOT
 from waiting import wait_for
 
 sys.path.append(str(ROOT / "tests/bench"))
@@ -21,16 +22,6 @@ import pgbouncers  # noqa: E402
 
 DROP_IN = "etc/systemd/system/pgbouncer.service.d/pgbaton.conf"
 UNIT_CASES = f"""\
-"show --property=MainPID,"*)
-    echo "MainPID=$(cat /run/pgbaton.pid)"
-    printf '%s\\n' ActiveState=active Restart=always KillMode=process
-    ;;
-"kill --kill-who=main --signal=KILL pgbaton")
-    read -r pid </run/pgbaton.pid
-    kill -KILL "$pid" && tail --pid="$pid" --sleep-interval=0.05 -f /dev/null
-    "$0" enable --now pgbaton
-    timeout 60 sh -c 'until ss -Hltn sport = :{REST_PORT} | grep -q .; do sleep 0.05; done'
-    ;;
 daemon-reload) cat /etc/unit /etc/systemd/system/pgbouncer.service.d/* >/run/unit 2>&1 || : ;;
 "show --value -p LoadState "*) echo loaded ;;
 "show --value -p UnitFileState "*) cat /etc/state ;;
@@ -52,7 +43,7 @@ daemon-reload) cat /etc/unit /etc/systemd/system/pgbouncer.service.d/* >/run/uni
     timeout 60 sh -c 'until grep -q "process up" /var/log/pgbouncer; do sleep 0.02; done' ||
         {{ cat /var/log/pgbouncer; exit 1; }}
     ;;
-{pgbouncers.WATCH_CASES}"""
+"""
 STOCK_INI = """\
 ;; database name = connect string
 [databases]
@@ -110,7 +101,7 @@ def make_node():
     """Both folders of programs get a layer of their own, so that the tests can install there."""
     with empty_machines(["n1"]) as machines:
         node = machines["n1"]
-        (node.programs / "systemctl").write_text(SYSTEMCTL.replace("esac\n", f"{UNIT_CASES}esac\n"))
+        systemctl.install(node.programs, pgbouncers.DAEMON_AND_WATCHER, UNIT_CASES)
         shell(node, f"pgbatonctl setup --ttl 10 n1={node.net.addresses['n1']}")
         wait_for(lambda: members(node).get("n1", {}).get("State") == "running", "primary")
         shell(node, """mkdir /run/layers /etc/pgbouncer

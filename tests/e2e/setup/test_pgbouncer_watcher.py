@@ -12,7 +12,8 @@ import psycopg2
 import pytest
 
 import net
-from empty_machine import SYSTEMCTL, empty_machines, members, read_code, wait_until_whole
+import systemctl
+from empty_machine import empty_machines, members, read_code, wait_until_whole
 from host import PATIENCE
 from lab import POSTGRES_PORT, REST_PORT, ROOT
 from one_server import finish, sql, succeed
@@ -23,10 +24,6 @@ sys.path.append(str(ROOT / "tests/bench"))
 import pgbouncers  # noqa: E402
 
 NAMES = ("n1", "n2", "n3")
-# The unit was disabled before, so `disable` stops PgBouncer.
-UNIT_CASES = f"""\
-"show --value -p UnitFileState {pgbouncers.UNIT}") echo disabled ;;
-{pgbouncers.SYSTEMCTL_CASES}"""
 
 
 @pytest.fixture(name="nodes", scope="module")
@@ -34,8 +31,7 @@ def make_nodes():
     """The first two are replicas with a PgBouncer, and the last one is the primary."""
     with empty_machines(NAMES) as machines:
         first, *others = machines.values()
-        (first.programs / "systemctl").write_text(
-            SYSTEMCTL.replace("esac\n", f"{UNIT_CASES}esac\n"))
+        systemctl.install(first.programs, pgbouncers.SERVICES, pgbouncers.WAS_DISABLED)
         setup = first.popen("pgbatonctl", "setup", "--ttl", "20",
                             *(f"{name}={first.net.addresses[name]}" for name in NAMES))
         code = read_code(setup)

@@ -3,6 +3,7 @@
 import pytest
 
 import manual
+import systemctl
 from empty_machine import SETTINGS, empty_machines
 from one_server import refuse, succeed
 
@@ -35,11 +36,8 @@ def test_a_port_is_checked_and_reaches_the_settings_and_the_proxies(machine):
     ("PATH=/bin", "", "C"),
 ])
 def test_all_categories_get_one_locale(machine, of_systemd, of_unit, locale):
-    (machine.programs / "systemctl").write_text(f"""#!/bin/sh
-        case "$*" in
-        show-environment) printf '%s\\n' {of_systemd} ;;
-        *Environment\\ *) echo {of_unit} ;;
-        esac\n""")
+    systemctl.install(machine.programs, systemctl.answer("show-environment", *of_systemd.split()),
+                      systemctl.answer("*Environment *", of_unit))
     said = succeed(machine, SETUP)
     options = machine.settings()["bootstrap"]["initdb"][2:]
     assert [name for option in options for name in option.values()] == [locale] * 6

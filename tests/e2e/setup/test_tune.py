@@ -6,6 +6,7 @@ import shutil
 import pytest
 import yaml
 
+import systemctl
 from empty_machine import SETTINGS, empty_machines, members, read_code
 from host import OWN_MAJOR
 from lab import PATIENCE
@@ -18,7 +19,7 @@ RULE = "etc/udev/rules.d/60-pgbaton.rules"
 DRIVER = "etc/modules-load.d/pgbaton.conf"
 
 # The command runs in a root whose /dev, /sys and /run are plain folders, and whose only programs
-# are the three below. So nothing reaches a device or the kernel of the machine that runs the test.
+# are fakes. So nothing reaches a device or the kernel of the machine that runs the test.
 ENTER = """
 root=$0
 for folder in /usr /etc /var/lib /proc /lib /lib64 /bin; do
@@ -31,9 +32,7 @@ MODPROBE = """#!/bin/sh
 [ "$2" = --use-blacklist ] && [ -e /blacklist ] && exit 0
 [ "$1" = softdog ] && : >/dev/watchdog
 """
-SYSTEMCTL = """#!/bin/sh
-[ "$*" = daemon-reload ] && [ -e /dev/watchdog ] && : >/allowed
-"""
+RELOAD = "daemon-reload) [ -e /dev/watchdog ] && : >/allowed ;;"
 UDEVADM = f"""#!/bin/sh
 [ "$1" = trigger ] || exit 0
 if /bin/grep -qx 'KERNEL=="watchdog", OWNER="postgres"' /{RULE}; then /bin/chown postgres "$3"; fi
@@ -174,7 +173,8 @@ class Hardware:
                      "run/systemd/system"):
             (root / path).mkdir(parents=True)
         shutil.copy(machine.programs / "pgbatonctl", root / "programs")
-        for name, text in (("modprobe", MODPROBE), ("udevadm", UDEVADM), ("systemctl", SYSTEMCTL)):
+        systemctl.install(root / "programs", RELOAD, systemctl.answer("*", status=1))
+        for name, text in (("modprobe", MODPROBE), ("udevadm", UDEVADM)):
             (root / "programs" / name).write_text(text)
             (root / "programs" / name).chmod(0o755)
         shutil.copy(machine.root / SETTINGS, root / "settings.yaml")

@@ -4,6 +4,7 @@ import pytest
 
 import manual
 import one_server
+import systemctl
 from empty_machine import SETTINGS, members, wait_until_whole
 from host import OWN_MAJOR, OWN_POSTGRES
 from one_server import begin, finish, refuse, sql, succeed
@@ -17,16 +18,13 @@ START = "systemctl enable --now pgbaton"
 DATA = f"/var/lib/postgresql/{OWN_MAJOR}/ha"
 GERMAN = ("cp -r /usr/lib/locale /var/lib; cd /var/lib/locale; cp -r C.utf8 de_DE.utf8;"
           " mount --bind . /usr/lib/locale")
-ENVIRONMENT = """
-[ "$1" != show-environment ] || echo LANG=de_DE.utf8 LC_TIME=de_AT.utf8
-"""
+ENVIRONMENT = systemctl.answer("show-environment", "LANG=de_DE.utf8 LC_TIME=de_AT.utf8")
 
 
 @pytest.fixture(name="cluster", scope="module")
 def make_cluster():
     with one_server.machines("n1", "n2", "n3") as machines:
-        with (machines[0].programs / "systemctl").open("a") as script:
-            script.write(ENVIRONMENT)
+        systemctl.install(machines[0].programs, systemctl.DAEMON, ENVIRONMENT)
         succeed(machines[0], f"{GERMAN}; cp -r C.utf8 de_AT.utf8")
         setup, code = begin(machines[0], SETUP)
         for machine in machines[1:]:

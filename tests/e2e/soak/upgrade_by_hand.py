@@ -6,6 +6,7 @@ The lab owns the daemons. So `upgrade` finds no systemd, and says when to stop a
 import concurrent.futures
 import subprocess
 
+import systemctl
 from empty_machine import read_code
 from lab import PATIENCE
 from quick_start import QuickStartLab
@@ -13,12 +14,10 @@ from quick_start import QuickStartLab
 
 def begin(lab: QuickStartLab, name: str, *options: str) -> subprocess.Popen:
     machine = lab.node(name).machine
-    systemctl = machine.root / "without-systemd/systemctl"
-    systemctl.parent.mkdir()
-    systemctl.write_text("#!/bin/sh\nexit 127\n")
-    systemctl.chmod(0o755)
+    folder = machine.root / "without-systemd"
+    systemctl.install(folder, systemctl.NO_SYSTEMD)
     # If the command fails on one node, those of the others would wait for it without end.
-    return machine.popen("env", f"PATH={systemctl.parent}:{machine.env['PATH']}",
+    return machine.popen("env", f"PATH={folder}:{machine.env['PATH']}",
                          "timeout", str(2 * PATIENCE), "pgbatonctl", "upgrade", "--force", *options)
 
 

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import systemctl
 from lab import BUILD, PATIENCE, POSTGRES_PROGRAMS, ROOT, clean_environment
 
 NEWEST = "18"
@@ -31,10 +32,7 @@ class Command:
                  ctl=BUILD / "pgbatonctl"):
         self.lab, self.name, self.options, self.code, self.said = lab, name, options, code, ""
         folder = lab.dir / "bin"
-        folder.mkdir(exist_ok=True)
-        if not (folder / "systemctl").exists():  # The command of another node may be running it.
-            (folder / "systemctl").write_text("#!/bin/sh\nexit 127\n")
-            (folder / "systemctl").chmod(0o755)
+        systemctl.install(folder, systemctl.NO_SYSTEMD)
         env = clean_environment() | (variables or {})
         env["PATH"] = f"{folder}:{env['PATH']}"
         self.process = lab.net.popen(

@@ -25,6 +25,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
 import release_settings  # noqa: E402
 import release_slots as slots  # noqa: E402
 import release_sort_order as sort_order  # noqa: E402
+import systemctl  # noqa: E402
 from lab import PATIENCE, ROOT, Lab, clean_environment  # noqa: E402
 from name_server import DOMAIN, NameServer  # noqa: E402
 from release import FOLDER, NEWEST, RELEASES, Release, cluster_level, run, switch  # noqa: E402
@@ -195,9 +196,7 @@ def record_owed(release: Release) -> None:
         command = f"test ! -e {node.home}/away && cp %p '{node.home}/Zürich-%f'"
         parameters = {"archive_mode": "on", "archive_command": command}
         node.change_settings({"postgresql": {"parameters": parameters}})
-        systemctl = lab.dir / "systemctl"
-        systemctl.write_text("#!/bin/sh\necho '7 reboot.target start waiting'\n")
-        systemctl.chmod(0o755)
+        systemctl.install(lab.dir, systemctl.answer("*", "7 reboot.target start waiting"))
         path = f"{lab.dir}:{clean_environment()['PATH']}"
         lab.environment = lab.environment | {"INVOCATION_ID": "0123", "PATH": path}
         lab.start()
@@ -219,9 +218,7 @@ def upgrade_postgresql(release: Release, lab: Lab, name: str) -> None:
     """The node has no systemd, so the command tells when to stop the daemon, and to start it."""
     found = subprocess.check_output([ROOT / "tests/get-postgres.sh", NEWER_POSTGRESQL], text=True)
     assert found, f"there is no PostgreSQL {NEWER_POSTGRESQL}"
-    systemctl = lab.dir / "systemctl"
-    systemctl.write_text("#!/bin/sh\nexit 127\n")
-    systemctl.chmod(0o755)
+    systemctl.install(lab.dir, systemctl.NO_SYSTEMD)
     environment = clean_environment()
     environment["PATH"] = f"{lab.dir}:{environment['PATH']}"
     command = [release.programs() / "pgbatonctl", "-c", lab.nodes[name].settings_file, "upgrade"]

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+import systemctl
 from lab import ROOT
 from release import (
     NEWEST, RELEASES, cluster_level, install, long_unless_newest, primary_last, upgrade_stopped)
@@ -130,10 +131,9 @@ def test_the_programs_know_which_release_is_the_previous_one():
 def test_the_package_is_not_unpacked_over_a_running_daemon_that_is_too_old(
         tmp_path, release, is_active):
     version = version_of(release)
-    for name, line in {"pgbaton": f"echo pgbaton {version}+1a2b3c4",
-                       "systemctl": "true" if is_active else "false"}.items():
-        (tmp_path / name).write_text(f"#!/bin/sh\n{line}\n")
-        (tmp_path / name).chmod(0o755)
+    (tmp_path / "pgbaton").write_text(f"#!/bin/sh\necho pgbaton {version}+1a2b3c4\n")
+    (tmp_path / "pgbaton").chmod(0o755)
+    systemctl.install(tmp_path, systemctl.answer("*is-active*", status=0 if is_active else 3))
     is_refused = is_active and release in TOO_OLD
     result = subprocess.run(["/bin/sh", ROOT / "debian/pgbaton.preinst", "upgrade", version],
                             env={"PATH": str(tmp_path)}, capture_output=True, text=True)

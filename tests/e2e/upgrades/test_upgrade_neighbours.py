@@ -13,7 +13,8 @@ import manual
 import one_server
 import repository as repositories
 import shipped
-from empty_machine import SYSTEMCTL, members, wait_until_whole
+import systemctl
+from empty_machine import members, wait_until_whole
 from from_server_helpers import STARTED
 from host import PATIENCE
 from lab import READ_PORT, ROOT, WRITE_PORT
@@ -33,10 +34,6 @@ PROXY_HOST = "127.0.0.1"  # HAProxy runs on the client, and its file binds to lo
 HAPROXY_FILE = "etc/pgbaton/haproxy.cfg"
 POOLER_FILES = ("etc/pgbouncer/pgbaton.ini", "etc/pgbouncer/pgbaton-local.ini",
                 "etc/systemd/system/pgbouncer.service.d/pgbaton.conf", pgbouncers.PID_FILE)
-# The unit of PgBouncer was disabled before `pgbouncer enable`, so `disable` stops it.
-UNIT_CASES = f"""\
-"show --value -p UnitFileState {pgbouncers.UNIT}") echo disabled ;;
-{pgbouncers.SYSTEMCTL_CASES}"""
 
 
 def address(machine):
@@ -174,8 +171,7 @@ def pooler_files(nodes):
 def test_the_pgbouncers_of_the_release_serve_through_the_upgrade_and_follow_this_build(release):
     with one_server.machines("n1", "n2", "n3") as nodes, contextlib.ExitStack() as stack:
         network = nodes[0].net
-        (nodes[0].programs / "systemctl").write_text(
-            SYSTEMCTL.replace("esac\n", f"{UNIT_CASES}esac\n"))
+        systemctl.install(nodes[0].programs, pgbouncers.SERVICES, pgbouncers.WAS_DISABLED)
         set_up(nodes, release)
         for machine in nodes:
             pgbouncers.install(machine)
