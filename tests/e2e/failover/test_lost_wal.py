@@ -106,7 +106,7 @@ def test_the_failover_that_list_offers_gets_the_commits_back(how):
     with Lab(dcs={"ttl": 10}) as lab:
         old, offered = lose_wal(lab, how)
         said = lab.ctl("failover", "--candidate", offered, "--force").stdout
-        assert "discards everything" in said and "Nothing is lost" not in said, said
+        assert "discards everything" in said and "No commit is lost" not in said, said
         assert lab.wait_for_another_primary(old) == offered
         assert lab.sql(offered, "SELECT count(*), to_regclass('since') FROM kept") == [(ROWS, None)]
         lab.wait_for(lambda: "wrote_after_loss" in codes(lab, offered), "the old primary waits")
