@@ -60,7 +60,8 @@ def kill_postmaster(cluster, old):
 
 def write_much_wal(cluster, primary):
     """300 MB, which is not enough to begin a checkpoint."""
-    cluster.sql(primary, "CREATE TABLE much AS SELECT repeat('x', 1000) FROM generate_series(1, 3e5)")
+    cluster.sql(primary,
+                "CREATE TABLE much AS SELECT repeat('x', 1000) FROM generate_series(1, 3e5)")
     cluster.sql(primary, "DROP TABLE much")
 
 

@@ -346,7 +346,8 @@ def test_verbose_history_prints_each_grant_with_its_proof(cluster):
     grant = {"at": at, "fenced": False, "proven": False, "served": True}
     cluster.answer_all("GET /state", 200, {"grants": [
         grant | {"epoch": 1, "name": "n1", "reason": "first", "fenced": True},
-        grant | {"epoch": 2, "name": "n2", "reason": "n1 was silent", "proven": True, "proof": proof},
+        grant | {"epoch": 2, "name": "n2", "reason": "n1 was silent", "proven": True,
+                 "proof": proof},
         grant | {"epoch": 3, "name": "n3", "reason": "n2 was silent", "served": False}]})
     lines = well(cluster.ctl("history", "--verbose")).splitlines()
     assert [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line] == [
@@ -412,8 +413,10 @@ def make_query(cluster, server_port):
     """Runs the command. n1 has the real server, and the others have none."""
     for member in cluster.view["members"]:
         here = member["name"] == "n1"
-        member.update(host="127.0.0.1", port=server_port if here else int(dead_url().rsplit(":", 1)[1]))
-    return lambda *words, **more: cluster.ctl("query", "-U", "dba", "-d", "postgres", *words, **more)
+        member.update(host="127.0.0.1",
+                      port=server_port if here else int(dead_url().rsplit(":", 1)[1]))
+    return lambda *words, **more: cluster.ctl(
+        "query", "-U", "dba", "-d", "postgres", *words, **more)
 
 
 ROWS = "SELECT a, a > 1 AS b, CASE WHEN a > 1 THEN 'x' END AS c FROM generate_series(1, 2) a"
@@ -441,7 +444,8 @@ def test_query_reads_a_file_and_shows_what_the_last_statement_gives(query, tmp_p
     script = tmp_path / "script.sql"
     script.write_text("CREATE TEMP TABLE t AS SELECT 1 AS one; SELECT one FROM t;")
     assert well(query("-f", str(script))) == "one\n1\n"
-    assert well(query("-f", "-", answers="SHOW application_name")) == "application_name\npgbatonctl\n"
+    assert well(query("-f", "-", answers="SHOW application_name")) == (
+        "application_name\npgbatonctl\n")
     assert well(query("-c", "CREATE TEMP TABLE t ()")) == "CREATE TABLE\n"
     assert well(query("-c", "SELECT 1 AS a", "--password", answers="x\n")) == "Password: a\n1\n"
     for role in ("leader", "primary", "master"):
@@ -763,7 +767,8 @@ def test_restart_passes_on_its_conditions(cluster):
 def test_restart_narrows_to_pending_roles_and_any(cluster):
     cluster.answer_all("POST /restart", 200, "restarted successfully")
     for force in (["--force"], ["--scheduled", "now"]):  # Nothing to do is no failure.
-        assert "No member has a pending" in well(cluster.ctl("restart", "demo", "--pending", *force))
+        assert "No member has a pending" in well(
+            cluster.ctl("restart", "demo", "--pending", *force))
     cluster.view["members"][2]["pending_restart"] = True
     well(cluster.ctl("restart", "demo", "--pending", "--force"))
     assert [len(cluster[name].calls()) for name in ("n1", "n2", "n3")] == [0, 0, 1]
@@ -1169,7 +1174,8 @@ def test_edit_config_applies_and_replaces_from_files(cluster):
 
 def give_state(cluster, cluster_id="5f0000aa01000001", lsn="0/9000148", config_version=1):
     give_config(cluster)
-    cluster.answer_all("GET /history", 200, [[3, 25, "n1 was silent", "2026-08-01T03:00:00+00:00", "n2"]])
+    cluster.answer_all("GET /history", 200,
+                       [[3, 25, "n1 was silent", "2026-08-01T03:00:00+00:00", "n2"]])
     cluster.answer_all("GET /state", 200, {
         "time_ms": 1785553200000, "raft": {"cluster_id": cluster_id}, "epoch": {"number": 17},
         "config_version": config_version,
@@ -1482,14 +1488,15 @@ def test_an_upgrade_that_has_stopped_half_way_is_taken_back(cluster, tmp_path, h
     (tmp_path / "18/data.rest").mkdir()
     assert "When every node is back on the old version" in well(take_back(cluster, tmp_path))
     assert (tmp_path / "15/data/global/pg_control").exists() and not (tmp_path / "18/data").exists()
-    assert yaml.safe_load(cluster.settings.read_text())["postgresql"]["data_dir"] == str(tmp_path / "15/data")
+    assert yaml.safe_load(cluster.settings.read_text())["postgresql"]["data_dir"] == str(
+        tmp_path / "15/data")
     assert [path.read_text() for path in (tmp_path / "raft").iterdir()] == ["old"]
 
 
 @pytest.mark.parametrize("file", ["data/pgbaton.record", None])
 def test_the_way_back_removes_no_directory_of_others(cluster, tmp_path, file):
-    """The new data were elsewhere, and --data-dir is forgotten now. An earlier upgrade may have made
-    this directory, or nobody."""
+    """The new data were elsewhere, and --data-dir is forgotten now. An earlier upgrade may have
+    made this directory, or nobody."""
     stay_behind(tmp_path, cluster.settings)
     take_control_away(tmp_path)
     if file:
@@ -1542,7 +1549,8 @@ def test_a_node_that_was_away_when_the_others_went_back_follows_them(cluster, tm
     assert "n1 is already running the old version" in well(take_back(cluster, tmp_path))
     assert not (tmp_path / "15/data").exists() and (tmp_path / "18/data").exists()
     assert [path.name for path in (tmp_path / "raft").iterdir()] == ["history.json"]
-    assert yaml.safe_load(cluster.settings.read_text())["postgresql"]["data_dir"] == str(tmp_path / "15/data")
+    assert yaml.safe_load(cluster.settings.read_text())["postgresql"]["data_dir"] == str(
+        tmp_path / "15/data")
 
 
 def test_the_way_back_is_the_same_command_on_a_node_that_has_not_left(cluster, tmp_path):

@@ -1,5 +1,6 @@
-"""A cluster moves from Debian's Patroni and etcd to pgbaton while clients write; see `make e2e-patroni`.
+"""A cluster moves from Debian's Patroni and etcd to pgbaton while clients write.
 
+Run it with `make e2e-patroni`.
 Each machine has a folder of its own for /etc/pgbaton and /var/lib/pgbaton, and a small `systemctl`
 that stops Patroni and starts the daemon.
 """
@@ -103,6 +104,7 @@ def test_patroni_hands_over_while_clients_write(lab):
         config = lab.rest(first, "/config")[1]
         assert config["postgresql"]["parameters"]["max_connections"] == 200
         assert config["synchronous_mode"] is True and "pause" not in config
-        assert (config.get("strict_reads"), config["postgresql"].get("use_pg_rewind")) == (True, False)
+        assert (config.get("strict_reads"), config["postgresql"].get("use_pg_rewind")) == (
+            True, False)
     lab.assert_nothing_lost(probe)
     assert probe.longest_gap() < PATIENCE / 10
