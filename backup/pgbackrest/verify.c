@@ -39,6 +39,28 @@ static const char *after(const char *line, const char *words)
     return at == NULL ? "" : at + strlen(words);
 }
 
+/* If a bundle is damaged, pgBackRest 2.60 still reports the backups that refer to it as valid. A
+ * bundle has hundreds of files, so each backup that builds on this one needs some of them. */
+static void refuse_dependents(
+    struct backups_verify *verify, const struct backups *backups, const char *path)
+{
+    const struct backups_item *damaged = NULL;
+
+    for (uint32_t i = 0; i < backups->count; i++) {
+        const struct backups_item *item = &backups->items[i];
+
+        if (damaged == NULL) {
+            damaged = text_starts_with(path, item->label) && path[strlen(item->label)] == '/'
+                          ? item
+                          : NULL;
+        } else if (item->is_full || (!damaged->is_full && text_ends_with(item->label, "D"))) {
+            return;
+        } else {
+            refuse(verify, &verify->labels, item->label);
+        }
+    }
+}
+
 static void read_line(struct backups_verify *verify, const struct backups *backups)
 {
     const char *line = verify->piece.text + strspn(verify->piece.text, " ");
@@ -66,6 +88,8 @@ static void read_line(struct backups_verify *verify, const struct backups *backu
     } else if (in_archive[0] == '/' && backups_read_segment(in_archive + 1, name)) {
         verify->names_bad_wal = true;
         refuse(verify, &verify->segments, name);
+    } else if (strstr(after(line, " '"), "/bundle/") != NULL) {
+        refuse_dependents(verify, backups, after(line, " '"));
     }
 }
 

@@ -323,6 +323,26 @@ TEST(test_what_verify_refuses_is_not_promised)
     assert_string_equal(windows(), "[21 55] 2026-004F 000000010000000000000006");
 }
 
+TEST(test_a_damaged_bundle_spoils_the_backups_that_build_on_it)
+{
+    static const char *const labels[] = {"1F", "1F_2D", "1F_3I", "4F", "4F_5D", "4F_6I", "4F_7D"};
+    char output[1024];
+    struct text text;
+
+    text_init(&text, output, sizeof output);
+    text_add(&text, "P01 INFO: invalid checksum '1F/bundle/1'\n");
+    text_add(&text, "P01 INFO: file missing '4F_5D/bundle/2'\n");
+    for (size_t i = 0; i < ARRAY_SIZE(labels); i++) {
+        struct backups_item *item = back_up(1, 2);
+
+        text_copy_cut(item->label, sizeof item->label, labels[i]);
+        item->is_full = text_ends_with(labels[i], "F");
+        text_addf(&text, "backup: %s, status: %s\n", labels[i], i % 4 == 0 ? "invalid" : "valid");
+    }
+    assert_null(verify(output));
+    assert_string_equal(world.backups.verified.words, " 1F_2D 1F_3I 4F_6I 1F 4F_5D");
+}
+
 TEST(test_a_note_that_is_full_still_has_each_damaged_segment)
 {
     static char output[20000];

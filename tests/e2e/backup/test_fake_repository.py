@@ -32,7 +32,7 @@ class Pair:
         self.program = ["pgbackrest", f"--config={folder}/conf", "--stanza=s"]
         (folder / "conf").write_text(
             f"[global]\nrepo1-path={folder}/repo\nlock-path={folder}/lock\nlog-level-file=off\n"
-            "compress-type=none\nstart-fast=y\nrepo1-bundle=y\n"
+            "compress-type=none\nstart-fast=y\n"
             f"[s]\npg1-path={self.data}\npg1-socket-path={folder}\n")
 
     def run(self, *words, check=True):
@@ -110,8 +110,8 @@ class Pair:
         return self.labels[-1]
 
     def damage(self, label):
-        bundle = self.folder / "repo/backup/s" / label / "bundle/1"
-        bundle.write_bytes(b"x" * bundle.stat().st_size)
+        file = self.folder / "repo/backup/s" / label / "pg_data/base/1/1255"
+        file.write_bytes(b"x" * file.stat().st_size)
         self.say(f"damage {label}")
 
 
