@@ -63,6 +63,15 @@ void backup_print_wal_command(
     text_addf(&text, " %s", words);
 }
 
+/* A member that is new, or whose daemon has just started, takes back nothing that was known. */
+void backup_hear_repositories(
+    const struct conf_backup *backup, uint32_t reported, bool is_all,
+    struct backup_repositories *known)
+{
+    known->others = reported | (is_all || backup->offsite_every_ms == 0 ? 0 : known->others);
+    known->knows_others |= is_all;
+}
+
 /* A user ends the demand with offsite_every=0, or by removing the repository from all nodes. A
  * member that has not told its repositories yet is taken to have the usual one. */
 uint32_t backup_find_required(

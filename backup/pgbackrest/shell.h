@@ -32,6 +32,11 @@ struct backup_repositories {
     bool knows_others;
 };
 
+/* Adds what the other members have reported. `is_all`: each of them has. */
+void backup_hear_repositories(
+    const struct conf_backup *backup, uint32_t reported, bool is_all,
+    struct backup_repositories *known);
+
 /* The further repositories that must get each segment, even if the file here lacks them. */
 uint32_t backup_find_required(
     const struct conf_backup *backup, const struct backup_repositories *known);

@@ -124,6 +124,19 @@ TEST(test_wal_waits_only_for_repositories_that_other_members_may_use)
     }
 }
 
+TEST(test_a_silent_member_takes_back_nothing_that_was_known_about_repositories)
+{
+    struct backup_repositories known = {0};
+
+    read_with("auto_backup.offsite_every", "24h");
+    backup_hear_repositories(&dynamic.backup, REPOS_BIT(3), true, &known);
+    backup_hear_repositories(&dynamic.backup, 0, false, &known);
+    assert_int_equal(backup_find_required(&dynamic.backup, &known), REPOS_BIT(3));
+    backup_hear_repositories(&dynamic.backup, 0, true, &known);
+    backup_hear_repositories(&dynamic.backup, 0, false, &known);
+    assert_int_equal(backup_find_required(&dynamic.backup, &known), 0);
+}
+
 TEST(test_only_the_default_of_an_error_for_damaged_pages_is_overridden)
 {
     assert_true(backups_refuses_bad_pages("disabled.\n\ndefault: y\n"));

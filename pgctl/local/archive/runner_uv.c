@@ -318,12 +318,8 @@ void archive_on_news(struct local *local, const struct pg_slots *slots)
 {
     struct backup_repositories known = local->conf_files->repositories;
 
-    /* A member whose daemon has just started says less than it did before. */
-    if (slots->knows_repositories || local->dynamic.backup.offsite_every_ms == 0) {
-        known.others = 0;
-    }
-    known.others |= slots->repositories;
-    known.knows_others = slots->knows_repositories;
+    backup_hear_repositories(
+        &local->dynamic.backup, slots->repositories, slots->knows_repositories, &known);
     archive_take_repositories(local, known);
     (void)step(
         local, (struct archive_event){
