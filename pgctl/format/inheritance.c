@@ -185,7 +185,7 @@ static void begin_word(struct text *out)
     text_add(out, out->length == 0 ? "" : " ");
 }
 
-void inheritance_renew(const char *auto_conf, const char *record, struct text *out)
+void inheritance_renew(const char *auto_conf, const char *record, uint32_t missed, struct text *out)
 {
     struct value before;
     struct value now;
@@ -200,7 +200,7 @@ void inheritance_renew(const char *auto_conf, const char *record, struct text *o
         }
     }
     for (uint32_t i = 0; i < INHERITANCE_COUNT; i++) {
-        before.is_set = inheritance_find(record, i, before.text);
+        before.is_set = (missed >> i & 1) == 0 && inheritance_find(record, i, before.text);
         if (before.is_set && read_value(auto_conf, names[i], &now) && !is_same(&before, &now) &&
             !has_ended(record, i, before.text)) {
             print_ended(i, before.text, word);

@@ -41,8 +41,10 @@ const char *inheritance_name(uint32_t index);
 void inheritance_add_names(uint32_t set, struct text *out);
 
 /* Adds the record that a primary with this postgresql.auto.conf puts in the place of `record`. It
- * has only bytes that need no quoting in SQL. */
-void inheritance_renew(const char *auto_conf, const char *record, struct text *out);
+ * has only bytes that need no quoting in SQL. The values in the set `missed` have never reached
+ * this primary, so it has not ended them. */
+void inheritance_renew(
+    const char *auto_conf, const char *record, uint32_t missed, struct text *out);
 
 /* Gets the primary's value of a parameter. False if the record has none that can be read. */
 bool inheritance_find(const char *record, uint32_t index, char value[INHERITANCE_VALUE_SIZE]);

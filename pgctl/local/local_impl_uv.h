@@ -178,6 +178,8 @@ struct local {
     bool was_mute;       /* It let nobody in when its promotion began. */
     uint64_t first_sync_id; /* The pg_sync with which the server was started. */
     uint64_t reloaded_ms;   /* When we last asked for a reload. */
+    /* What the last promotion did not inherit, until the new primary has renewed the record. */
+    uint32_t missed_parameters;
 
     /* The data directory. */
     uint64_t mount_id; /* Of the last look; see files_check_mount(). */

@@ -28,7 +28,7 @@ static void serve(const char *file)
         struct text text;
 
         text_init(&text, next, sizeof next);
-        inheritance_renew(file, record, &text);
+        inheritance_renew(file, record, 0, &text);
         assert_false(text_overflowed(&text));
         assert_true(look == 0 || text_equal(next, record));
         assert_null(strpbrk(next, "'\\\"\n"));
@@ -189,4 +189,19 @@ TEST(test_the_record_forgets_the_oldest_values)
     serve("");
     assert_int_equal(rewrite(oldest, record, 0), 0);
     assert_int_not_equal(rewrite(newest, record, 0), 0);
+}
+
+TEST(test_a_value_that_a_primary_has_missed_does_not_end)
+{
+    char first[SIZE] = "lc_monetary = 'de_DE'\n";
+    char next[SIZE];
+    struct text text;
+
+    serve(first);
+    text_init(&text, next, sizeof next);
+    inheritance_renew("", record, UINT32_MAX, &text);
+    text_copy_cut(record, sizeof record, next);
+    serve("");
+    promote(first);
+    assert_value(first, "lc_monetary", "de_DE");
 }

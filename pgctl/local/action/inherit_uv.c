@@ -54,6 +54,7 @@ static void after_inherit(struct local *local, struct job *job)
         return;
     }
     local->inherit->applied_id = local->action.id;
+    local->missed_parameters = args->skipped;
     if (args->changed != 0) {
         edits_reload(local);
         text_init(&text, names, sizeof names);
@@ -146,6 +147,7 @@ static void on_record(struct local *local, const struct sql_result *result)
     } else if (
         result->row_count == 0 || (inherit->applied_id == local->action.id &&
                                    text_equal(inherit->record, sql_cell(result, 0, 0)))) {
+        local->missed_parameters = inherit->skipped;
         inherit->next(local);
     } else if (!text_copy(inherit->record, sizeof inherit->record, sql_cell(result, 0, 0))) {
         give_up(local, "the setting " INHERITANCE_SETTING " of template0 is too long");
@@ -160,6 +162,7 @@ static void begin(struct local *local, bool is_last_try, local_step *next)
 {
     local->inherit->next = next;
     local->inherit->is_last_try = is_last_try;
+    local->missed_parameters = UINT32_MAX;
     if (local->action.inherits) {
         step_sql(local, local->watch, INHERITANCE_QUERY, LOCAL_QUERY_MS, on_record);
     } else {

@@ -41,6 +41,8 @@ static void end_look(struct local *local, const char *why)
                                    : "record the values of ALTER SYSTEM for the next primary",
             why);
         state->is_current = false;
+    } else if (!state->was_in_recovery) {
+        local->missed_parameters = 0;
     }
     state->failed_ms = why == NULL ? 0 : clock_boot_ms();
     free(state->auto_conf);
@@ -108,7 +110,7 @@ static void on_record(void *owner, const struct sql_result *result)
     bytes = malloc(INHERITANCE_BYTES);
     ASSERT(bytes != NULL);
     text_init(&record, bytes, INHERITANCE_BYTES);
-    inheritance_renew(local->inheritance->auto_conf, old, &record);
+    inheritance_renew(local->inheritance->auto_conf, old, local->missed_parameters, &record);
     ASSERT(!text_overflowed(&record));
     if (text_equal(bytes, old)) {
         end_look(local, NULL);
