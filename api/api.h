@@ -82,9 +82,9 @@ struct api_ops {
         void *owner, enum cluster_request_kind kind, const char *from, const char *to,
         const char *site, uint64_t scheduled_wall_ms, struct cluster_request *request, char *text,
         size_t size);
-    /* ha_check_sort_order() of ha/request.h. */
-    uint32_t (*check_sort_order)(
-        void *owner, struct cluster_request *request, char *text, size_t size);
+    /* ha_check_successor() of ha/request.h. */
+    uint32_t (*check_successor)(
+        void *owner, struct cluster_request *request, bool any_order, char *text, size_t size);
 
     /* Asks the cluster to decide a command. The reply has the id of the command. The daemon copies
      * what it needs. False: this is not possible now, and there will be no reply. */

@@ -68,9 +68,10 @@ static void change_primary(struct exchange *exchange, enum cluster_request_kind 
     refusal.code = api->ops->check_request(
         api->owner, change.kind, change.leader, change.candidate, change.site,
         change.scheduled_wall_ms, &command->request, refusal.text, sizeof refusal.text);
-    if (refusal.code == 0 && !change.allow_different_sort_order) {
-        refusal.code = api->ops->check_sort_order(
-            api->owner, &command->request, refusal.text, sizeof refusal.text);
+    if (refusal.code == 0) {
+        refusal.code = api->ops->check_successor(
+            api->owner, &command->request, change.allow_different_sort_order, refusal.text,
+            sizeof refusal.text);
     }
     if (refusal.code != 0) {
         answer_refusal(exchange, &refusal);

@@ -110,12 +110,12 @@ static uint32_t on_check_request(
         request, text, size);
 }
 
-static uint32_t on_check_sort_order(
-    void *owner, struct cluster_request *request, char *text, size_t size)
+static uint32_t on_check_successor(
+    void *owner, struct cluster_request *request, bool any_order, char *text, size_t size)
 {
     const struct daemon *daemon = owner;
 
-    return ha_check_sort_order(engine_ha(daemon->engine), request, text, size);
+    return ha_check_successor(engine_ha(daemon->engine), request, any_order, text, size);
 }
 
 #define REASONS_SIZE 4096
@@ -371,7 +371,7 @@ static const struct api_ops api_ops = {
     .dynamic = on_dynamic,
     .lost = on_lost,
     .check_request = on_check_request,
-    .check_sort_order = on_check_sort_order,
+    .check_successor = on_check_successor,
     .ask = on_ask,
     .local = on_local,
     .examine = on_examine,

@@ -12,16 +12,24 @@
 #include "daemon/daemon_impl_uv.h"
 #include "daemon/events_uv.h"
 #include "ha/report/view.h"
+#include "ha/repositories.h"
 #include "ha/request.h"
 
 #define PATIENCE_MS 10000   /* If a switch has failed, all nodes have told of it by then. */
 #define AGAIN_MS    60000   /* After a switchover that was refused. */
 #define REST_MS     3600000 /* Links that come and go must not chase the primary around. */
 
+/* From the worst to the best. As in a failover, any candidate is better than none. */
+enum demand {
+    DEMAND_NONE,
+    DEMAND_SORT_ORDER,
+    DEMAND_REPOSITORIES
+};
+
 /* Fills `request` for a candidate that has the same addresses, and nothing that keeps clients out.
  */
 static bool find_request(
-    const struct daemon *daemon, bool may_sort_differently, struct cluster_request *request)
+    const struct daemon *daemon, enum demand demand, struct cluster_request *request)
 {
     const struct ha *ha = engine_ha(daemon->engine);
     struct ha_view *view = calloc(1, sizeof *view);
@@ -33,21 +41,24 @@ static bool find_request(
     for (uint32_t i = 0; i < view->member_count && !found; i++) {
         const struct ha_member_view *one = &view->members[i];
 
-        found = one->candidate && !one->status.nofailover && !one->status.clients.are_shut_out &&
-                (may_sort_differently || !one->status.clients.sorts_differently) &&
-                text_equal(one->status.clients.vip, view->facts->clients.vip) &&
-                ha_check_request(
-                    ha, CLUSTER_REQUEST_SWITCHOVER, daemon->conf.conf.name, one->member.name, NULL,
-                    0, clock_wall_ms(), request, refusal, sizeof refusal) == 0;
+        found =
+            one->candidate && !one->status.nofailover && !one->status.clients.are_shut_out &&
+            (demand < DEMAND_SORT_ORDER || !one->status.clients.sorts_differently) &&
+            (demand < DEMAND_REPOSITORIES || ha_find_lacked_repository(ha, one->member.id) == 0) &&
+            text_equal(one->status.clients.vip, view->facts->clients.vip) &&
+            ha_check_request(
+                ha, CLUSTER_REQUEST_SWITCHOVER, daemon->conf.conf.name, one->member.name, NULL, 0,
+                clock_wall_ms(), request, refusal, sizeof refusal) == 0;
     }
     free(view);
     return found;
 }
 
-/* As in a failover, a node that sorts text differently is better than none. */
 static bool find_best_request(const struct daemon *daemon, struct cluster_request *request)
 {
-    return find_request(daemon, false, request) || find_request(daemon, true, request);
+    return find_request(daemon, DEMAND_REPOSITORIES, request) ||
+           find_request(daemon, DEMAND_SORT_ORDER, request) ||
+           find_request(daemon, DEMAND_NONE, request);
 }
 
 /* `why` names the caller of this note as the cause. */

@@ -23,12 +23,13 @@ uint32_t ha_check_request(
     struct cluster_request *request, char *text, size_t text_size);
 
 /*
- * For a request that ha_check_request() has accepted, unless its caller allows any sort order. It
- * refuses a switchover to a node that sorts text differently than the primary, and returns
- * as that function does. If the request leaves the choice to the cluster, and only some candidates
- * are such nodes, it gets the best of the others as its candidate. A failover is never refused.
+ * For a user's request that ha_check_request() has accepted, and with the same results. It refuses
+ * a switchover to a node that lacks a backup repository, or, unless `any_order`, that sorts text
+ * differently than the primary. If the request leaves the choice to the cluster, and only some
+ * candidates are such nodes, it gets the best of the others. A failover is never refused.
  */
-uint32_t ha_check_sort_order(
-    const struct ha *ha, struct cluster_request *request, char *text, size_t text_size);
+uint32_t ha_check_successor(
+    const struct ha *ha, struct cluster_request *request, bool any_order, char *text,
+    size_t text_size);
 
 #endif

@@ -129,11 +129,19 @@ static const char *what_is_missing(const struct ha *ha)
     return hears_replica(ha) ? "" : "cluster does not have members except leader; ";
 }
 
+/* A standby leader may differ from its upstream itself, and then nothing can get worse. */
+static bool sorts_worse(const struct ha *ha, uint64_t node)
+{
+    const struct ha_status *leader = ha_known_status(ha, ha->cluster.last.node);
+    const struct ha_status *status = ha_known_status(ha, node);
+
+    return status != NULL && status->clients.sorts_differently &&
+           !(ha->cluster.last.standby && leader != NULL && leader->clients.sorts_differently);
+}
+
 /* If some candidates are unsuited, the request gets the best of the others for which it could wait.
  * Returns an unsuited one if there is no other, and otherwise 0. */
-static uint64_t steer_away(
-    const struct ha *ha, struct cluster_request *request,
-    bool (*is_unsuited)(const struct ha *ha, uint64_t node))
+static uint64_t steer_away(const struct ha *ha, struct cluster_request *request, bool any_order)
 {
     struct choose_input input;
     uint64_t unsuited = 0;
@@ -148,7 +156,8 @@ static uint64_t steer_away(
         if (lasts == CHOOSE_BY_RIGHT) {
             continue;
         }
-        if (is_unsuited(ha, candidate.node)) {
+        if (ha_find_lacked_repository(ha, candidate.node) != 0 ||
+            (!any_order && sorts_worse(ha, candidate.node))) {
             unsuited = unsuited != 0 ? unsuited : candidate.node;
         } else if (lasts == CHOOSE_PASSES || request->scheduled_wall_ms != 0) {
             input.candidates[kept++] = candidate;
@@ -162,29 +171,6 @@ static uint64_t steer_away(
     request->to = best != 0 ? best : input.candidates[0].node;
     request->site[0] = '\0';
     return 0;
-}
-
-static bool lacks_repository(const struct ha *ha, uint64_t node)
-{
-    return ha_find_lacked_repository(ha, node) != 0;
-}
-
-static uint32_t check_repositories(
-    const struct ha *ha, struct cluster_request *request, char *text, size_t size)
-{
-    const uint64_t node =
-        request->kind == CLUSTER_REQUEST_SWITCHOVER ? steer_away(ha, request, lacks_repository) : 0;
-
-    if (node == 0) {
-        return 0;
-    }
-    text_print(
-        text, size,
-        "switchover is not possible: pgbackrest.conf on \"%s\" does not define repo%u, so that "
-        "backup repository would get no WAL; add it there, or to retire it, remove it on all "
-        "nodes, and then run `reload`. To change the primary anyway, run `failover`",
-        ha_name(ha, node), (unsigned)ha_find_lacked_repository(ha, node));
-    return 412;
 }
 
 uint32_t ha_check_request(
@@ -225,7 +211,7 @@ uint32_t ha_check_request(
     lasts = choose_why_not_lasts(request_judge(ha, request, why, sizeof why));
     ASSERT(lasts == CHOOSE_PASSES || why[0] != '\0');
     if (lasts == CHOOSE_PASSES || (lasts == CHOOSE_FOR_NOW && scheduled_wall_ms != 0)) {
-        return check_repositories(ha, request, text, text_size);
+        return 0;
     }
     text_init(&answer, text, text_size);
     text_addf(
@@ -235,27 +221,25 @@ uint32_t ha_check_request(
     return 412;
 }
 
-static bool sorts_differently(const struct ha *ha, uint64_t node)
+uint32_t ha_check_successor(
+    const struct ha *ha, struct cluster_request *request, bool any_order, char *text,
+    size_t text_size)
 {
-    const struct ha_status *status = ha_known_status(ha, node);
+    const uint64_t node =
+        request->kind == CLUSTER_REQUEST_SWITCHOVER ? steer_away(ha, request, any_order) : 0;
 
-    return status != NULL && status->clients.sorts_differently;
-}
-
-uint32_t ha_check_sort_order(
-    const struct ha *ha, struct cluster_request *request, char *text, size_t text_size)
-{
-    const struct ha_status *leader = ha_known_status(ha, ha->cluster.last.node);
-    uint64_t different;
-
-    /* A standby leader may differ from its upstream itself, and then nothing can get worse. */
-    if (request->kind != CLUSTER_REQUEST_SWITCHOVER ||
-        (ha->cluster.last.standby && leader != NULL && leader->clients.sorts_differently)) {
+    if (node == 0) {
         return 0;
     }
-    different = steer_away(ha, request, sorts_differently);
-    if (different == 0) {
-        return 0;
+    if (ha_find_lacked_repository(ha, node) != 0) {
+        text_print(
+            text, text_size,
+            "switchover is not possible: pgbackrest.conf on \"%s\" does not define repo%u, so that "
+            "backup repository would get no WAL; add it there, or to retire it, remove it on all "
+            "nodes, set offsite_every to 0, and run `reload`. To change the primary anyway, run "
+            "`failover`",
+            ha_name(ha, node), (unsigned)ha_find_lacked_repository(ha, node));
+        return 412;
     }
     text_print(
         text, text_size,
@@ -263,6 +247,6 @@ uint32_t ha_check_sort_order(
         "so queries would miss rows and unique indexes would accept duplicates; to switch "
         "over anyway, run `switchover --allow-different-sort-order` (\"allow_different_sort_"
         "order\": true in the REST API), and rebuild the indexes immediately afterwards",
-        ha_name(ha, different));
+        ha_name(ha, node));
     return 412;
 }

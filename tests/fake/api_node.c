@@ -51,14 +51,15 @@ static uint32_t fake_check_request(
     return node->check_code;
 }
 
-static uint32_t fake_check_sort_order(
-    void *owner, struct cluster_request *request, char *text, size_t size)
+static uint32_t fake_check_successor(
+    void *owner, struct cluster_request *request, bool any_order, char *text, size_t size)
 {
     const struct api_node *node = owner;
+    const bool refuses = node->sorts_differently && !any_order;
 
     (void)request;
-    text_copy_cut(text, size, node->sorts_differently ? "it sorts differently" : "");
-    return node->sorts_differently ? 412 : 0;
+    text_copy_cut(text, size, refuses ? "it sorts differently" : "");
+    return refuses ? 412 : 0;
 }
 
 static bool fake_ask(void *owner, const struct command *command)
@@ -138,7 +139,7 @@ const struct api_ops api_node_ops = {
     .dynamic = fake_dynamic,
     .lost = fake_lost,
     .check_request = fake_check_request,
-    .check_sort_order = fake_check_sort_order,
+    .check_successor = fake_check_successor,
     .ask = fake_ask,
     .local = fake_local,
     .trusts_user = fake_trusts_user,

@@ -36,7 +36,7 @@ struct api_node {
     char checked_to[64];
     char checked_site[64];
     uint64_t checked_wall_ms;
-    bool sorts_differently; /* check_sort_order() refuses. */
+    bool sorts_differently; /* check_successor() refuses. */
 
     uint32_t trusted_uid; /* The user of the test, at first. */
     bool refuses;         /* It refuses to start anything. */

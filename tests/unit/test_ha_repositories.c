@@ -39,9 +39,12 @@ AROUND_EACH_TEST(set_up, NULL);
 static uint32_t check(enum cluster_request_kind kind, const char *to)
 {
     char text[1024] = "";
-    const uint32_t code = ha_check_request(
-        lab_node(lab, 1)->ha, kind, "n1", to, NULL, 0, lab->now_ms, &request, text, sizeof text);
+    const struct ha *ha = lab_node(lab, 1)->ha;
+    uint32_t code =
+        ha_check_request(ha, kind, "n1", to, NULL, 0, lab->now_ms, &request, text, sizeof text);
 
+    assert_int_equal(code, 0); /* The switchover of a VIP without a link asks only this. */
+    code = ha_check_successor(ha, &request, false, text, sizeof text);
     assert_int_equal(strstr(text, "pgbackrest.conf") != NULL, code != 0);
     return code;
 }
@@ -65,6 +68,18 @@ TEST(test_only_a_switchover_to_a_node_that_lacks_one_is_refused)
     assert_int_equal(request.to, 3);
     define(1, 3);
     assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL), 412);
+}
+
+TEST(test_the_choice_avoids_both_a_lacking_repository_and_another_sort_order)
+{
+    lab = lab_new(5);
+    lab_until(lab, lab_all_is_well, 10000);
+    lab_node(lab, 3)->pg.facts.clients.sorts_differently = true;
+    lab_node(lab, 4)->pg.facts.clients.sorts_differently = true;
+    define(1, 2);
+    define(2, 1);
+    assert_int_equal(check(CLUSTER_REQUEST_SWITCHOVER, NULL), 0);
+    assert_int_equal(request.to, 5);
 }
 
 TEST(test_a_node_that_has_not_looked_yet_or_has_more_is_not_refused)

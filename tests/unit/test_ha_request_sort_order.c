@@ -35,7 +35,7 @@ static uint32_t check(enum cluster_request_kind kind, const char *to, uint64_t s
         ha, kind, from, to, NULL, scheduled_ms, lab->now_ms, &request, text, sizeof text);
 
     assert_int_equal(code, 0);
-    code = ha_check_sort_order(ha, &request, text, sizeof text);
+    code = ha_check_successor(ha, &request, false, text, sizeof text);
     assert_int_equal(strstr(text, "--allow-different-sort-order") != NULL, code != 0);
     return code;
 }
