@@ -25,7 +25,7 @@ def pytest_configure(config):
 """
 PRELUDE = """
 import os, pathlib, pytest
-from host import Timeout
+from waiting import Timeout
 
 def ran(name):
     with open("ran", "a") as file:

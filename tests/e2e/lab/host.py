@@ -18,10 +18,6 @@ POLL_SECONDS = 0.02
 SLOW_POLL_SECONDS = 0.2
 
 
-class Timeout(AssertionError):
-    """A wait has given up."""
-
-
 def clean_environment():
     """Ours without the variables that the programs take for settings, such as PGBATON_BUILD."""
     return {

@@ -43,8 +43,9 @@ import deaths
 import net
 import shipped
 from host import (BUILD, PATIENCE, POLL_SECONDS, POSTGRES_PROGRAMS, ROOT, SLOW_POLL_SECONDS,
-                  Timeout, clean_environment, environment_of_postgres, merge, own_by_postgres)
+                  clean_environment, environment_of_postgres, merge, own_by_postgres)
 from probe import ANSWER_SECONDS
+from waiting import Timeout, wait_for
 
 CLUSTER = os.environ.get("CLUSTER") or "bare"
 if CLUSTER not in ("bare", "shipped"):
@@ -717,19 +718,10 @@ class Lab:
         return [name for name in self.nodes if name != primary]
 
     def wait_for(self, condition, what):
-        """The first true value of `condition`.
-
-        It asks less often as it waits longer: the questions take the processors from the nodes.
-        But a condition that calls primary() also checks that there are not two, and keeps its pace.
-        """
-        begun, checks = time.monotonic(), self.primary_checks
-        while not (value := deaths.unless_dead(condition, what)):
-            waited = time.monotonic() - begun
-            if waited > PATIENCE:
-                raise Timeout(f"waited in vain for {what}; members: {self.members()}")
-            slow = min(POLL_SECONDS + waited / 8, SLOW_POLL_SECONDS)
-            time.sleep(slow if self.primary_checks == checks else POLL_SECONDS)
-        return value
+        """A condition that calls primary() also checks that there are not two, so it keeps its pace."""
+        checks = self.primary_checks
+        return wait_for(condition, what, state=lambda: f"members: {self.members()}",
+                        keeps_pace=lambda: self.primary_checks != checks)
 
     def wait_while(self, condition, seconds, what):
         """The condition must hold all the time."""

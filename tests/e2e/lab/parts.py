@@ -9,7 +9,7 @@ import psycopg2
 import pytest
 
 import rotation
-from host import Timeout
+from waiting import Timeout
 
 # A busy machine causes these too. Any other failure is a verdict.
 ACCIDENTS = (Timeout, subprocess.TimeoutExpired, TimeoutError, ConnectionError,

@@ -6,6 +6,10 @@ import deaths
 from host import PATIENCE, POLL_SECONDS, SLOW_POLL_SECONDS
 
 
+class Timeout(AssertionError):
+    """A wait has given up."""
+
+
 def wait_for(condition, what, seconds=PATIENCE, *, state=None, keeps_pace=None, poll_seconds=None):
     """Returns the first true value of `condition`. Fails after `seconds`, or if a daemon has died.
 
@@ -18,7 +22,7 @@ def wait_for(condition, what, seconds=PATIENCE, *, state=None, keeps_pace=None, 
         waited = time.monotonic() - begun
         if waited > seconds:
             details = f"; {state()}" if state else ""
-            raise AssertionError(f"waited in vain for {what} ({seconds:g} s){details}")
+            raise Timeout(f"waited in vain for {what} ({seconds:g} s){details}")
         if poll_seconds is not None:
             time.sleep(poll_seconds)
         elif keeps_pace and keeps_pace():
