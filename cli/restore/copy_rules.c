@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "conf/hba.h"
+#include "pgfiles/hba_overlap.h"
 
 /* Whether the copy would read the field as the cluster does. It has neither the cluster's files nor
  * the present members of a role, and its version may know no patterns or continuations. */
@@ -112,6 +113,55 @@ static uint32_t find_last_ban(const struct copy_rules_source *source)
     return last;
 }
 
+/* Whether a ban in the lines up to `last` keeps the rule from admitting anybody. */
+static bool is_hidden(
+    const struct copy_rules_source *source, const struct hba_rule *rule, uint32_t last)
+{
+    struct hba_reader reader = hba_reader_begin(source->file, source->major);
+    struct hba_line line;
+
+    while (hba_next_line(&reader, &line) && line.number <= last &&
+           line.span.text < rule->line.text) {
+        const struct hba_rule above = hba_rule_parse(line.span);
+
+        if (bans(&above) && hba_rule_covers(&above, rule)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Admits on 127.0.0.1 the databases and roles that the file admits with a password from anywhere.
+ * False if it omits some, because the copy cannot tell who they are now. */
+static bool add_admitted(const struct copy_rules_source *source, uint32_t last, struct text *out)
+{
+    struct hba_reader reader = hba_reader_begin(source->file, source->major);
+    struct hba_line line;
+    bool is_exact = true;
+
+    while (hba_next_line(&reader, &line)) {
+        const struct hba_rule rule = hba_rule_parse(line.span);
+
+        if (!hba_rule_is_for_tcp(&rule) || hba_rule_rejects(&rule) || !hba_method_is_plain(&rule) ||
+            hba_is_keyword(rule.databases, "replication") || is_hidden(source, &rule, last)) {
+            continue;
+        }
+        if (!is_portable(rule.databases, hba_database_name) ||
+            !is_portable(rule.users, hba_user_name)) {
+            is_exact = false;
+            continue;
+        }
+        text_add(out, "host");
+        add_field(rule.databases, true, out);
+        add_field(rule.users, true, out);
+        text_add(out, " 127.0.0.1/32 md5\n");
+        if (is_for_everybody(&rule)) {
+            return true;
+        }
+    }
+    return is_exact;
+}
+
 bool copy_rules_add(const struct copy_rules_source *source, struct text *out)
 {
     const uint32_t last = find_last_ban(source);
@@ -139,6 +189,5 @@ bool copy_rules_add(const struct copy_rules_source *source, struct text *out)
             add_exception(&rule, out);
         }
     }
-    text_add(out, "host all all 127.0.0.1/32 md5\n");
-    return is_exact;
+    return add_admitted(source, last, out) && is_exact;
 }

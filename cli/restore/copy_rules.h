@@ -2,7 +2,8 @@
  * cli/restore/copy_rules.h - which logins over TCP the copy of `restore --into` accepts. Pure.
  *
  * The copy has the roles and passwords of the past, so it gets the rejects that the cluster has
- * now. A rule above a reject stays an exception from it. Each other role logs in with its password.
+ * now. A rule above a reject stays an exception from it. Another role logs in with its password
+ * only to the databases for which a present rule admits it over TCP.
  */
 #ifndef PGBATON_CLI_RESTORE_COPY_RULES_H
 #define PGBATON_CLI_RESTORE_COPY_RULES_H

@@ -12,6 +12,7 @@ import pytest
 import shipped
 from empty_machine import read_code
 from lab import PASSWORD, PATIENCE, POSTGRES_PORT, dsn
+from net import SUBNET
 from one_server import PSQL, refuse, succeed
 from quick_start import QuickStartLab, finish
 from repository import skip_unless_it_knows_postgresql
@@ -58,6 +59,15 @@ def test_a_copy_from_before_a_ban_rejects_the_role(lab):
     succeed(machine, f"pgbatonctl restore --to {position} --into {COPY}")
     assert admitted(machine, "127.0.0.1", 15432) == set(ROLES) - {"intern"}
     succeed(machine, f"kill -QUIT $(head -1 {COPY}/postmaster.pid)")
+
+    for words in (f"--role app {SUBNET}0/24", "--remove samenet"):
+        succeed(machine, f"pgbatonctl admit --force {words}")
+    lab.wait_for(lambda: admitted(machine, lab.node(lab.wait_for_primary()).address) == {"app"},
+                 "the allow-list")
+    succeed(machine, f"pgbatonctl restore --to {position} --into {COPY}2")
+    assert admitted(machine, "127.0.0.1", 15432) == {"app"}
+    succeed(machine, f"kill -QUIT $(head -1 {COPY}2/postmaster.pid)")
+    succeed(machine, "pgbatonctl admit --force --role all samenet")
 
     spare = lab.node("b1").machine
     succeed(spare, f"pgbatonctl restore --to {position} --into {COPY} --stanza demo"
