@@ -15,6 +15,7 @@
 #include "conf/tree_json.h"
 #include "conf/value.h"
 #include "pgctl/format/settings.h"
+#include "pgfiles/hba_line.h"
 
 #define MAIN_FILE "./postgresql.conf"
 #define AUTO_FILE "./postgresql.auto.conf"
@@ -22,10 +23,11 @@
 #define KEPT      ".before-setup"
 
 /* A generated file mixes a node's own parameters with those of its daemon. Only those count without
- * which the data may not open. */
+ * which the data may not open, and the one that tells who could connect. */
 static bool is_needed_by_data(const char *name)
 {
-    return pgparams_is_shared(name) || text_equal(name, "shared_preload_libraries");
+    return pgparams_is_shared(name) || text_equal(name, "shared_preload_libraries") ||
+           text_equal(name, "listen_addresses");
 }
 
 static enum status read_parameters(
@@ -56,21 +58,30 @@ static void share_prefix(struct ctl *ctl, const struct pgconf *conf, struct node
     }
 }
 
-/* `*listens` keeps its value if the file does not set it. "*" stands for one that is not known. */
-static void note_listens(const struct pgconf *conf, bool is_whole, const char **listens)
+struct listens {
+    const char *value; /* NULL: the default. "*" also stands for one that is not known. */
+    bool is_final; /* A daemon also gives it on the command line, which wins over ALTER SYSTEM. */
+};
+
+/* The value stays if the file does not set it. */
+static void note_listens(const struct pgconf *conf, bool is_whole, struct listens *listens)
 {
     const char *written = node_text(tree_child(conf->parameters, "listen_addresses"));
 
+    if (listens->is_final) {
+        return;
+    }
+    listens->is_final = conf->has_generated;
     if (written != NULL) {
-        *listens = written;
+        listens->value = written;
     } else if (!is_whole || conf->has_generated || conf->missing->count > 0) {
-        *listens = "*";
+        listens->value = "*";
     }
 }
 
 /* Parameters that count only in the cluster's configuration move to `shared`. */
 static enum status rewrite(
-    const struct imported *imported, const char *path, struct node *shared, const char **listens,
+    const struct imported *imported, const char *path, struct node *shared, struct listens *listens,
     struct err *err)
 {
     const bool is_whole = !text_equal(path, MAIN_FILE) || file_exists(path);
@@ -83,6 +94,9 @@ static enum status rewrite(
         return err->status;
     }
     note_listens(&conf, is_whole, listens);
+    if (conf.has_generated) {
+        (void)tree_remove(conf.parameters, "listen_addresses");
+    }
     import_clean_parameters(ctl, conf.parameters, imported->facts);
     share_prefix(ctl, &conf, shared);
     for (const struct node *at = conf.parameters->first; at != NULL; at = at->next) {
@@ -143,6 +157,49 @@ static enum status add_stored(struct tree *tree, struct node *config, struct err
     return status;
 }
 
+/* A stored item may have several lines, and each needs its own verdict. */
+static struct node *split_items(const struct imported *imported, const struct node *items)
+{
+    struct tree *tree = &imported->ctl->tree;
+    struct node *lines = tree_list(tree);
+
+    for (const struct node *at = items->first; at != NULL && lines != NULL; at = at->next) {
+        struct hba_reader reader =
+            hba_reader_begin(node_text(at) != NULL ? at->text : "", imported->recovery->plan.major);
+        struct hba_line line;
+
+        while (hba_next_line(&reader, &line)) {
+            const char *text = tree_text_n(tree, line.span.text, line.span.length);
+
+            tree_append(lines, text == NULL ? NULL : tree_string(tree, text));
+        }
+    }
+    return lines;
+}
+
+/* Narrows pg_hba, and the lists for each role, such as pg_hba_replica. */
+static enum status narrow(
+    const struct imported *imported, const char *listens, struct node *config, struct err *err)
+{
+    struct tree *tree = &imported->ctl->tree;
+    struct node *postgresql = tree_child_mutable(config, "postgresql");
+    struct reach reach;
+
+    reach_guess(listens, &reach);
+    if (reach_add_networks(listens, &reach, err) != STATUS_OK) {
+        return err->status;
+    }
+    for (const struct node *at = tree_first_entry(postgresql), *next; at != NULL; at = next) {
+        next = at->next;
+        if (at->kind == NODE_LIST && text_starts_with(at->key, "pg_hba")) {
+            tree_put(
+                tree, postgresql, at->key,
+                reach_narrow(tree, &reach, split_items(imported, at), true));
+        }
+    }
+    return STATUS_OK;
+}
+
 /* Patroni and the daemon keep copies of their files with the data, even if the files lie in /etc.
  * No copy stays, because a daemon would put it in the place of a missing file. */
 static enum status take_copies(struct err *err)
@@ -177,8 +234,7 @@ enum status import_take(const struct imported *imported, struct err *err)
     struct tree *tree = &imported->ctl->tree;
     struct node *config = tree_map(tree);
     struct node *shared = tree_map(tree);
-    const char *listens = NULL;
-    struct reach reach;
+    struct listens listens = {.value = NULL};
 
     tree_put_path(tree, config, "postgresql.parameters", shared);
     if (tree_full(tree)) {
@@ -193,16 +249,9 @@ enum status import_take(const struct imported *imported, struct err *err)
         file_rename(BASE_FILE, BASE_FILE KEPT, err) != STATUS_OK ||
         file_remove("./" PRODUCT_NAME ".store", err) != STATUS_OK ||
         read_lines(imported, "pg_hba", shared->parent, err) != STATUS_OK ||
-        read_lines(imported, "pg_ident", shared->parent, err) != STATUS_OK) {
-        return err->status;
-    }
-    reach_guess(listens, &reach);
-    if (tree_get(config, "postgresql.pg_hba") != NULL) {
-        tree_put_path(
-            tree, config, "postgresql.pg_hba",
-            reach_narrow(tree, &reach, tree_get(config, "postgresql.pg_hba"), true));
-    }
-    if (add_stored(tree, config, err) != STATUS_OK) {
+        read_lines(imported, "pg_ident", shared->parent, err) != STATUS_OK ||
+        add_stored(tree, config, err) != STATUS_OK ||
+        narrow(imported, listens.value, config, err) != STATUS_OK) {
         return err->status;
     }
     if (tree_get(config, "postgresql.pg_hba") == NULL) {

@@ -92,14 +92,17 @@ static bool is_reached(const struct reach *reach, const struct ip *ip)
     return false;
 }
 
-static bool listens_at(const struct reach *reach, const struct listened *listened, struct ip ip)
+/* This machine takes the place of another one in each network that they share. */
+static bool listens_at(
+    const struct reach *reach, const struct listened *listened, struct reach_network own)
 {
     for (size_t i = 0; i < listened->count; i++) {
-        if (ip_equal(&ip, &listened->addresses[i])) {
+        if (reach->is_unknown ? ip_is_in_network(&listened->addresses[i], &own.address, &own.mask)
+                              : ip_equal(&own.address, &listened->addresses[i])) {
             return true;
         }
     }
-    return reach->has_family[ip_is_v4(&ip)];
+    return reach->has_family[ip_is_v4(&own.address)];
 }
 
 static void add_route(struct reach *reach, struct reach_network network, bool is_open)
@@ -119,7 +122,7 @@ static void note_networks(
     struct reach_network network;
 
     for (const struct ifaddrs *at = interfaces; at != NULL; at = at->ifa_next) {
-        if (read_network(at, &network) && listens_at(reach, listened, network.address) &&
+        if (read_network(at, &network) && listens_at(reach, listened, network) &&
             !is_reached(reach, &network.address) && reach->network_count < REACH_NETWORKS_MAX) {
             reach->networks[reach->network_count++] = network;
             has_some[ip_is_v4(&network.address)] = true;
@@ -158,30 +161,37 @@ static void note_route(const struct import_route *route, void *context)
     add_route(routing->reach, (struct reach_network){route->address, route->mask}, is_open);
 }
 
-enum status reach_find(const char *listens, struct reach *reach, struct err *err)
+static enum status note_machine(
+    const struct listened *listened, struct reach *reach, struct err *err)
 {
-    struct listened listened = {.count = 0};
-    char item[HOSTS_NAME_SIZE];
     struct ifaddrs *interfaces;
     enum status status;
 
-    *reach = (struct reach){.network_count = 0};
-    for (listens = listens != NULL ? listens : DEFAULT_LISTENS; take_item(&listens, item);) {
-        note_item(item, reach, &listened);
-    }
-    if (listened.count == 0 && reach->has_family[0] == reach->has_family[1]) {
+    if (listened->count == 0 && reach->has_family[0] == reach->has_family[1]) {
         return STATUS_OK;
     }
     if (getifaddrs(&interfaces) == -1) {
         return ERR(err, IO, "could not list the addresses of this machine: %s", strerror(errno));
     }
-    note_networks(interfaces, &listened, reach);
+    note_networks(interfaces, listened, reach);
     status = import_each_route(note_route, &(struct routing){interfaces, reach}, err);
     freeifaddrs(interfaces);
     if (reach->route_count > REACH_ROUTES_MAX) {
         reach->route_count = 0; /* A part of the table proves nothing. */
     }
     return status;
+}
+
+enum status reach_find(const char *listens, struct reach *reach, struct err *err)
+{
+    struct listened listened = {.count = 0};
+    char item[HOSTS_NAME_SIZE];
+
+    *reach = (struct reach){.network_count = 0};
+    for (listens = listens != NULL ? listens : DEFAULT_LISTENS; take_item(&listens, item);) {
+        note_item(item, reach, &listened);
+    }
+    return note_machine(&listened, reach, err);
 }
 
 void reach_guess(const char *listens, struct reach *reach)
@@ -200,6 +210,28 @@ void reach_guess(const char *listens, struct reach *reach)
         }
         reach->is_unknown |= !is_local && item[0] != '\0';
     }
+}
+
+enum status reach_add_networks(const char *listens, struct reach *reach, struct err *err)
+{
+    struct listened listened = {.count = 0};
+    char item[HOSTS_NAME_SIZE];
+
+    while (listens != NULL && take_item(&listens, item)) {
+        note_address(item, reach, &listened);
+    }
+    if (note_machine(&listened, reach, err) != STATUS_OK) {
+        return err->status;
+    }
+    for (size_t i = 0; i < listened.count && reach->network_count < REACH_NETWORKS_MAX; i++) {
+        struct reach_network usual = {.address = listened.addresses[i]};
+
+        memset(usual.mask.bytes, 0xff, ip_is_v4(&usual.address) ? IP_V4_OFFSET + 24 / 8 : 64 / 8);
+        if (!is_reached(reach, &usual.address)) {
+            reach->networks[reach->network_count++] = usual;
+        }
+    }
+    return STATUS_OK;
 }
 
 bool reach_has_other_machines(const struct reach *reach)

@@ -46,6 +46,11 @@ MUST_CHECK enum status reach_find(const char *listens, struct reach *reach, stru
 /* The same for a server of another machine. */
 void reach_guess(const char *listens, struct reach *reach);
 
+/* After reach_guess(): adds the networks of the addresses in `listens`, so that their clients stay.
+ * Where this machine is not in such a network, its prefix is taken to be /24, or /64 for IPv6. */
+MUST_CHECK enum status reach_add_networks(
+    const char *listens, struct reach *reach, struct err *err);
+
 bool reach_has_other_machines(const struct reach *reach);
 
 /* The narrowed list. With `tells` it prints each change. The caller checks the tree. */
