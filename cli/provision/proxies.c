@@ -176,26 +176,24 @@ static void add_pooling(const struct plan *plan, struct text *out)
         "server_reset_query_always = 1\n");
 }
 
-/* PgBouncer 1.18 uses no TLS unless it is told to. */
-static void add_optional_tls(const struct plan *plan, struct text *out)
+static void add_tls_of_node(const struct plan *plan, struct text *out)
 {
-    const bool has_files = plan->tls != NULL && plan->has_pgbouncers;
+    const char *mode = plan->demands_tls ? "require" : "allow";
     bool verifies = true;
 
-    if (has_files && (!node_bool(tree_child(plan->tls, "verify"), &verifies) || verifies)) {
-        text_add(out, "; The daemon renews these files, and has PgBouncer read them.\n");
-        proxies_add_pgbouncer_tls(PLAN_STORE_DIR, "allow", out);
+    text_add(out, "; The daemon renews these files, and has PgBouncer read them.\n");
+    if (!node_bool(tree_child(plan->tls, "verify"), &verifies) || verifies) {
+        proxies_add_pgbouncer_tls(PLAN_STORE_DIR, mode, out);
         return;
     }
-    text_add(out, "server_tls_sslmode = prefer\n");
-    if (has_files) {
-        text_add(
-            out, "; The daemon renews these files, and has PgBouncer read them.\n"
-                 "client_tls_sslmode = allow\n"
-                 "client_tls_ca_file = " PLAN_STORE_DIR "/" CONF_TLS_AUTHORITY_FILE "\n"
-                 "client_tls_cert_file = " PLAN_STORE_DIR "/" CONF_TLS_NODE_FILE "\n"
-                 "client_tls_key_file = " PLAN_STORE_DIR "/" CONF_TLS_NODE_FILE "\n");
-    }
+    text_addf(
+        out,
+        "client_tls_sslmode = %s\n"
+        "client_tls_ca_file = " PLAN_STORE_DIR "/" CONF_TLS_AUTHORITY_FILE "\n"
+        "client_tls_cert_file = " PLAN_STORE_DIR "/" CONF_TLS_NODE_FILE "\n"
+        "client_tls_key_file = " PLAN_STORE_DIR "/" CONF_TLS_NODE_FILE "\n"
+        "server_tls_sslmode = %s\n",
+        mode, plan->demands_tls ? "require" : "prefer");
 }
 
 void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
@@ -250,16 +248,16 @@ void proxies_add_pgbouncer(const struct plan *plan, struct text *out)
         "tcp_keepidle = 1\n"
         "tcp_keepintvl = 1\n"
         "tcp_keepcnt = 2\n");
-    if (plan->demands_tls && plan->has_pgbouncers) {
-        text_add(out, "; The daemon renews these files, and has PgBouncer read them.\n");
-        proxies_add_pgbouncer_tls(PLAN_STORE_DIR, "require", out);
+    if (plan->has_pgbouncers && (plan->demands_tls || plan->tls != NULL)) {
+        add_tls_of_node(plan, out);
     } else if (plan->demands_tls) {
         text_add(
             out, "; Put the output of `" CTL_NAME " tls authority` into this file.\n"
                  "server_tls_ca_file = " LAYOUT_PGBOUNCER_DIR "/ca.crt\n"
                  "server_tls_sslmode = verify-ca\n");
     } else {
-        add_optional_tls(plan, out);
+        /* PgBouncer 1.18 uses no TLS unless it is told to. */
+        text_add(out, "server_tls_sslmode = prefer\n");
     }
 }
 

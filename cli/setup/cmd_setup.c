@@ -25,6 +25,7 @@
 #include "cli/setup/setup.h"
 #include "cli/setup/version_sys.h"
 #include "conf/size_sys.h"
+#include "conf/tls.h"
 #include "pgctl/record.h"
 
 #define SIZES_MS 60000
@@ -269,9 +270,10 @@ static enum status write_beside(
     return status;
 }
 
-/* The file tells, because a backup or an earlier run may have chosen the port. */
-static enum status recall_port(struct setup *job, struct err *err)
+/* The file tells, because a backup, another site or an earlier run may have chosen these. */
+static enum status recall_port_and_tls(struct setup *job, struct err *err)
 {
+    struct tree *tree = &job->ctl->tree;
     struct node *root = NULL;
 
     if (settle_read_own(job->ctl, &root, err) != STATUS_OK) {
@@ -279,6 +281,13 @@ static enum status recall_port(struct setup *job, struct err *err)
     }
     job->plan.port =
         nodes_port(member_field(tree_get(root, "postgresql"), "listen"), job->plan.port);
+    job->plan.tls = tree_get(root, "tls");
+    /* The authority has not signed the certificate that these parameters name. */
+    if (job->plan.tls != NULL &&
+        (conf_tls_own_parameter(tree_get(root, "postgresql")) != NULL ||
+         conf_tls_own_parameter(tree_get(root, "bootstrap.dcs.postgresql")) != NULL)) {
+        tree_put_path(tree, root, "tls.verify", tree_scalar(tree, NODE_BOOL, "false"));
+    }
     return STATUS_OK;
 }
 
@@ -311,7 +320,7 @@ static int write_proxies(void *argument)
     char interface[32];
     enum status status;
 
-    if (recall_port(job, &err) != STATUS_OK) {
+    if (recall_port_and_tls(job, &err) != STATUS_OK) {
         return ctl_fail(&err);
     }
     job->plan.has_proxy_machines = job->choice.proxy_vip != NULL;

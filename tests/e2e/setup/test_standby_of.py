@@ -115,16 +115,20 @@ def test_an_invitation_hides_no_line_by_which_nodes_log_in_without_a_password():
 
         settings = a1.settings()
         settings["postgresql"]["pg_hba"] = own
+        settings["tls"]["verify"] = False
         (a1.root / SETTINGS).write_text(yaml.safe_dump(settings))
         invite = manual.here("pgbatonctl invite-cluster c c1=10.0.0.3")
         [for_c] = [line for line in refuse(a1, invite).splitlines() if line.startswith("host")]
         settings["postgresql"]["pg_hba"] = [for_c, *own]
         (a1.root / SETTINGS).write_text(yaml.safe_dump(settings))
         invitation, code = begin(a1, invite)
-        succeed(c1, manual.here("pgbatonctl setup --cluster c c1=10.0.0.3 --standby-of 10.0.0.1"),
-                code)
+        succeed(c1, manual.here("pgbatonctl setup --cluster c c1=10.0.0.3 --standby-of 10.0.0.1"
+                                " --pgbouncer"), code)
         finish(invitation)
-        assert c1.settings()["bootstrap"]["dcs"]["postgresql"]["pg_hba"] == [for_a, for_c, *own]
+        assert c1.settings()["bootstrap"]["dcs"]["postgresql"]["pg_hba"] == [
+            for_a.replace("hostssl", "host"), for_c, *own]
+        ini = (c1.root / SETTINGS).with_name("pgbouncer.ini").read_text()
+        assert "\nserver_tls_sslmode = prefer\n" in ini
 
         del settings["postgresql"]["authentication"]["replication"]["password"]
         (a1.root / SETTINGS).write_text(yaml.safe_dump(settings))
