@@ -40,7 +40,7 @@ enum {
 
 static const char *keep(const struct admit_sites *sites, const char *text)
 {
-    const char *kept = text == NULL ? NULL : tree_text(sites->tree, text);
+    const char *kept = text == NULL ? NULL : tree_text(&sites->ctl->tree, text);
 
     ASSERT(kept != NULL || text == NULL);
     return kept;
@@ -96,23 +96,56 @@ static enum status ask_leader(
     return ask(&login, standbys_sql, CTL_QUERY_MS, pq, err);
 }
 
-/* A node of another site may have the name of one of ours. */
-static bool is_member(const struct admit_sites *sites, const struct sql_result *rows, uint32_t row)
+/* A node of another site may have the name of one of ours. So the name alone decides only if
+ * `is_plausible`. */
+static bool is_member(
+    const struct admit_sites *sites, const char *name, const char *from, bool is_plausible)
 {
     const struct node *member = member_first(sites->cluster, "members");
     char address[IP_TEXT_SIZE];
 
-    while (member != NULL &&
-           !standby_name_is_of(sql_cell(rows, row, COLUMN_NAME), member_field(member, "name"))) {
+    while (member != NULL && !standby_name_is_of(name, member_field(member, "name"))) {
         member = member->next;
     }
     if (member == NULL || member_is_leader(member)) {
         return false;
     }
     return (place_find_address(member_field(member, "host"), address, sizeof address) &&
-            text_equal(address, sql_cell(rows, row, COLUMN_ADDRESS))) ||
-           (text_equal(sql_cell(rows, row, COLUMN_NAMESAKES), "1") &&
-            !text_starts_with(sql_cell(rows, row, COLUMN_SLOT), SITE_SLOT));
+            text_equal(address, from)) ||
+           is_plausible;
+}
+
+/* `client` is an item of "replication" in GET /patroni, which does not tell a subscriber from a
+ * standby. */
+static bool may_be_foreign(const struct admit_sites *sites, const struct node *client)
+{
+    const char *name = member_field(client, "application_name");
+    const char *address = member_field(client, "client_addr");
+    uint32_t namesakes = 0;
+
+    for (const struct node *at = client->parent->first; at != NULL; at = at->next) {
+        namesakes += text_equal(member_field(at, "application_name"), name) ? 1U : 0U;
+    }
+    return address[0] != '\0' && !text_equal(name, "pg_basebackup") &&
+           !text_equal(name, "pg_receivewal") && !is_member(sites, name, address, namesakes == 1);
+}
+
+/* Whether the leader's daemon reports no more than `known` clients that may be foreign standbys. */
+static bool has_no_others(const struct admit_sites *sites, const struct node *leader, size_t known)
+{
+    struct node *status = NULL;
+    struct err silent; /* The caller reports why PostgreSQL could not be asked. */
+    size_t count = 0;
+
+    if (leader == NULL ||
+        ctl_get_from(sites->ctl, leader, "/patroni", &status, &silent) != STATUS_OK ||
+        tree_get(status, "xlog") == NULL) {
+        return false;
+    }
+    for (const struct node *at = member_first(status, "replication"); at != NULL; at = at->next) {
+        count += may_be_foreign(sites, at) ? 1U : 0U;
+    }
+    return count <= known;
 }
 
 /* `rows` may be NULL. */
@@ -176,25 +209,37 @@ void admit_find_sites(struct admit_sites *sites)
     struct sql_pq *pq = NULL;
     struct err err = {.text = ""};
     char name[NAME_SIZE];
+    size_t sources;
 
     if (sites->node->dynamic.standby_cluster.active) {
         add_source(sites);
     }
+    sources = sites->count;
     if (ask_leader(sites, leader, &pq, &err) == STATUS_OK) {
         rows = sql_pq_result(pq);
-    } else {
-        text_flatten(err.text);
-        (void)printf("Note: could not ask the leader for its standbys: %s\n", err.text);
     }
     for (uint32_t row = 0; rows != NULL && row < rows->row_count; row++) {
         const char *address = sql_cell(rows, row, COLUMN_ADDRESS);
+        const bool is_plausible = text_equal(sql_cell(rows, row, COLUMN_NAMESAKES), "1") &&
+                                  !text_starts_with(sql_cell(rows, row, COLUMN_SLOT), SITE_SLOT);
 
-        if (!is_member(sites, rows, row)) {
+        if (!is_member(sites, sql_cell(rows, row, COLUMN_NAME), address, is_plausible)) {
             text_print(name, sizeof name, "the standby at %s", address);
             add_site(sites, (struct admit_site){name, address, member_field(leader, "port"), NULL});
         }
     }
     add_absent(sites, rows, rows == NULL ? "its address is not known" : "it is not connected");
+    if (rows == NULL && !has_no_others(sites, leader, sites->count - sources)) {
+        add_site(
+            sites, (struct admit_site){
+                       "any standby outside this cluster",
+                       .why_not = "the leader could not be asked whether there is one. To find "
+                                  "out, repeat this command on the leader"});
+    }
+    if (rows == NULL && sites->count > sources) {
+        text_flatten(err.text);
+        (void)printf("Note: could not ask the leader for its standbys: %s\n", err.text);
+    }
     sql_pq_destroy(pq);
 }
 

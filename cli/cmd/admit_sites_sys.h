@@ -10,6 +10,7 @@
 #ifndef PGBATON_CLI_CMD_ADMIT_SITES_SYS_H
 #define PGBATON_CLI_CMD_ADMIT_SITES_SYS_H
 
+#include "cli/ctl.h"
 #include "cli/kit/node_sys.h"
 
 #define ADMIT_SITES_MAX 32
@@ -23,7 +24,7 @@ struct admit_site {
 
 /* It begins with these three, and zeros. */
 struct admit_sites {
-    struct tree *tree;
+    struct ctl *ctl;
     const struct this_node *node; /* With the cluster's configuration applied. */
     const struct node *cluster;   /* The answer to GET /cluster. */
     size_t count;
@@ -35,7 +36,8 @@ struct admit_sites {
 bool admit_is_relayed(void);
 MUST_CHECK enum status admit_check_relayed(const struct this_node *node, struct err *err);
 
-/* Finds the sites in the configuration, and among the standbys of the leader. */
+/* Finds the sites in the configuration, and among the standbys of the leader. If foreign standbys
+ * can be neither seen nor ruled out, they count as one site that cannot be told. */
 void admit_find_sites(struct admit_sites *sites);
 
 /* Runs `admit WORDS` at each site, and prints the outcomes. `words` are quoted for a shell. Returns

@@ -408,7 +408,7 @@ static int check_other_lists(const struct admission *job)
 /* A reject that is removed stays at the other sites, which may have their own reason for it. */
 static void find_sites(struct ctl *ctl, struct admission *job)
 {
-    job->sites = (struct admit_sites){&ctl->tree, &job->node, job->cluster, .count = 0};
+    job->sites = (struct admit_sites){ctl, &job->node, job->cluster, .count = 0};
     if (job->rejects && !job->stays_here) {
         admit_find_sites(&job->sites);
     }

@@ -6,7 +6,7 @@ import pathlib
 import pytest
 import yaml
 
-from cli_helpers import make_cluster, refused, well  # noqa: F401
+from cli_helpers import dead_url, make_cluster, refused, well  # noqa: F401
 
 SAMPLE = pathlib.Path(__file__).parents[3] / "conf/n1.yaml"
 NEAR = "hostssl all all samenet scram-sha-256"
@@ -26,10 +26,19 @@ class Rules:
         settings["raft"]["partner_addrs"] = ["127.0.0.2:2222", "127.0.0.3:2222"]
         settings["raft"]["self_addr"] = "127.0.0.1:2222"
         settings["restapi"]["connect_address"] = f"127.0.0.1:{cluster['n1'].port}"
+        settings["postgresql"]["data_dir"] = str(cluster.folder / "data")
         cluster.settings.write_text(yaml.safe_dump(settings))
         for member in cluster.view["members"]:
             member["host"] = f"127.0.0.{member['name'][1]}"
+            member["port"] = int(dead_url().rpartition(":")[2])
         cluster.answer_all("PATCH /config", 200, {})
+        self.send_wal_to()
+
+    def send_wal_to(self, *others):
+        """What the leader's daemon reports. Its PostgreSQL cannot be asked."""
+        clients = [("n2", "127.0.0.2"), ("n3", "127.0.0.3"), *others]
+        self.cluster["n1"].answers["GET /patroni"] = (200, {"xlog": {}, "replication": [
+            {"application_name": name, "client_addr": address} for name, address in clients]})
 
     def run(self, *words):
         postgresql = {"pg_hba": self.lines} if self.lines else {}
@@ -75,6 +84,25 @@ def test_a_rule_is_added_once_and_can_be_removed(rules, words, wanted):
     assert "already" in rules.admit(words) and not rules.cluster.changes
     assert "Success" in rules.admit(f"--remove {words}") and rules.lines == USUAL
     rules.refuse(f"--remove {words}", "has no rule that")
+
+
+def test_a_reject_fails_unless_the_leader_is_known_to_have_no_foreign_standby(rules):
+    def status(*more):
+        rules.lines = USUAL
+        done = rules.run("admit", "--reject", "--role", "intern", *more)
+        assert BAN in rules.lines
+        return done.returncode
+
+    rules.send_wal_to(("pg_basebackup", "127.0.0.4"), ("local", None))
+    assert status() == 0
+    for name in ("b1", "n2"):
+        rules.send_wal_to((name, "127.0.0.4"))
+        assert (status(), status("--this-site")) == (1, 0)
+    for answer in ((200, {"state": "starting"}), (None, "")):
+        rules.cluster["n1"].answers["GET /patroni"] = answer
+        assert status() == 1
+    rules.cluster.view["members"][0]["role"] = "replica"
+    assert status() == 1
 
 
 def test_a_hidden_reject_moves_to_the_top(rules):
