@@ -428,9 +428,25 @@ static void add_word(struct text *words, const char *option, const char *value)
     }
 }
 
+/* At another site the word samenet would mean the networks of that site. */
+static enum status add_own_networks(struct tree *tree, struct text *words, struct err *err)
+{
+    struct node *own = NULL;
+
+    if (samenet_own_networks(tree, &own, err) != STATUS_OK) {
+        return err->status;
+    }
+    for (const struct node *at = own->first; at != NULL; at = at->next) {
+        (void)printf("For other sites, samenet is replaced with %s.\n", at->text);
+        add_word(words, "", at->text);
+    }
+    return own->count > 0 ? STATUS_OK : ERR(err, NOT_FOUND, "this machine is in no network");
+}
+
 static int tell_sites(struct ctl *ctl, const struct admission *job)
 {
     struct text words = ctl->text;
+    struct err err;
 
     if (job->removes || job->checks || job->sites.count == 0) {
         return CTL_OK;
@@ -439,7 +455,14 @@ static int tell_sites(struct ctl *ctl, const struct admission *job)
     add_word(&words, "--role=", job->role);
     add_word(&words, "--database=", job->database);
     for (const struct node *at = job->addresses->first; at != NULL; at = at->next) {
-        add_word(&words, "", at->text);
+        if (!text_equal(at->text, "samenet")) {
+            add_word(&words, "", at->text);
+        } else if (add_own_networks(&ctl->tree, &words, &err) != STATUS_OK) {
+            return ctl_error(
+                "the reject applies only in this cluster, because %s. Repeat the command with the "
+                "networks in place of samenet",
+                err.text);
+        }
     }
     return text_overflowed(&words) ? refuse_size(job) : admit_tell_sites(&job->sites, words.data);
 }

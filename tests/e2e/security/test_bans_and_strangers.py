@@ -122,6 +122,9 @@ def test_a_ban_reaches_the_other_site_or_the_command_fails(lab):
         wait_until_it_streams()
         succeed(near.machine, ban("guest"))
         wait_until_admitted(["b1"], {"app"})
+
+        succeed(near.machine, f"{ban('app')} samenet")
+        assert f"host all app {SUBNET}0/24 reject" in succeed(far.machine, "pgbatonctl show-config")
     probe.assert_unbroken()
     stop_other_site()
 
