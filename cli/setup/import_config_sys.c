@@ -6,10 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup/repos.h"
 #include "base/file_sys.h"
 #include "cli/kit/dirs_sys.h"
+#include "cli/pitr/repository/repository_sys.h"
 #include "cli/setup/import_hba.h"
 #include "cli/setup/import_reach_sys.h"
+#include "conf/backup.h"
 #include "conf/load_sys.h"
 #include "conf/pgparams.h"
 #include "conf/tree_json.h"
@@ -215,6 +218,36 @@ static enum status take_copies(struct err *err)
     return status;
 }
 
+/* A primary with these settings would keep its WAL for a repository that no node has. */
+static void drop_offsite(const struct imported *imported, struct node *config)
+{
+    struct node *section = tree_child_mutable(config, BACKUP_SECTION);
+    const struct conf_backup backup = {.stanza = imported->recovery->backup.stanza};
+
+    if (tree_get(section, "offsite_every") == NULL) {
+        return;
+    }
+    for (uint32_t number = 2; number <= BACKUPS_REPOSITORIES; number++) {
+        const struct repository further = {
+            repos_conf(&backup, number), tree_get(config, "postgresql.environment")};
+        struct err absent;
+
+        if (repository_check_named(&further, &absent) != STATUS_REFUSED) {
+            return;
+        }
+    }
+    for (struct node *at = section->first, *next; at != NULL; at = next) {
+        next = at->next;
+        if (text_starts_with(at->key, "offsite_")) {
+            (void)printf(
+                "- The setting %s is omitted, because pgbackrest.conf on this machine defines no "
+                "second repository.\n",
+                at->key);
+            tree_detach(at);
+        }
+    }
+}
+
 static enum status store(struct ctl *ctl, const struct node *config, struct err *err)
 {
     struct text text = ctl->text;
@@ -261,6 +294,7 @@ enum status import_take(const struct imported *imported, struct err *err)
                      "with `edit-config`.\n");
     }
     import_clean(imported->ctl, config, imported->facts);
+    drop_offsite(imported, config);
     return store(imported->ctl, config, err);
 }
 

@@ -52,6 +52,7 @@ class World:
         await_primary(old)
         succeed(old, "pgbatonctl edit-config --force -s ttl=7 -s auto_backup.keep=1 -p work_mem=5MB"
                      " -s slots.feed.type=physical -p shared_buffers=300MB"
+                     " -s auto_backup.offsite_every=24h -s auto_backup.offsite_full_every=240h"
                      " -s slots.orders.database=postgres -s slots.orders.plugin=test_decoding")
         data = old.root / old.settings()["postgresql"]["data_dir"][1:]
         wait_for(lambda: "300MB" in (data / "patroni.dynamic.json").read_text(), "stored copy")
@@ -256,10 +257,15 @@ def test_a_copy_leaves_production_alone_and_a_second_run_keeps_its_data(world):
 def test_the_consumers_of_a_lost_cluster_get_an_error_and_its_subscriptions_stop(world):
     machine = world.renew("s1")
     as_postgres(machine, "cp", "-a", "/srv/backup", f"{HOME}/own")
-    said = succeed(machine, f"pgbatonctl setup s1={net.SUBNET}4 --tls --from-backup {HOME}/own"
-                            " --lost --force")
-    assert {"cdc", "orders", "sub"} <= set(said.split())
+    line = f"pgbatonctl setup s1={net.SUBNET}4 --tls --from-backup {HOME}/own --lost --force"
+    file = machine.root / "etc/pgbackrest.conf"
+    usual = file.read_text()
+    file.write_text(f"{usual}repo2-path={HOME}/second\n")
+    assert "offsite_every" not in succeed(machine, f"{line} --check")
+    file.write_text(usual)
+    assert {"cdc", "orders", "sub", "offsite_every"} <= set(succeed(machine, line).split())
     await_primary(machine)
+    assert "offsite" not in str(config(machine)["auto_backup"])
     assert connect(machine, "cdc") == connect(machine, "orders") == 1
     assert sql(machine, ROWS, SUBSCRIPTION).split() == ["1,2,3", "f|"]
     wait_for(lambda: all(f'"{slot}"' in machine.run("pgbatonctl", "list")[1]
