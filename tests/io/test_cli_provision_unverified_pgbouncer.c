@@ -4,25 +4,15 @@
 #include "cli/provision/proxies.h"
 #include "tests/lib/settings.h"
 
-static void test_pgbouncer_encrypts_without_verifying_if_the_nodes_do(void **state)
+TEST(test_pgbouncer_encrypts_without_verifying_if_the_nodes_do)
 {
     static struct plan plan = {.demands_tls = true, .has_pgbouncers = true, .databases_file = "f"};
     static char bytes[PROXIES_BYTES];
     struct text text;
 
-    (void)state;
     plan.tls = settings_parse(settings_new(), "{authority_secret: s, verify: false}");
     text_init(&text, bytes, sizeof bytes);
     proxies_add_pgbouncer(&plan, &text);
     assert_non_null(strstr(bytes, "\nserver_tls_sslmode = require\n"));
     assert_non_null(strstr(bytes, "\nclient_tls_sslmode = require\n"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_pgbouncer_encrypts_without_verifying_if_the_nodes_do),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -57,12 +57,11 @@ static const char *imported(const char *listens, const char *key, const char *it
     return bytes;
 }
 
-static void test_each_stored_list_is_narrowed_to_where_the_daemon_listened(void **state)
+TEST(test_each_stored_list_is_narrowed_to_where_the_daemon_listened)
 {
     static const char items[] = "\"local all a peer\\nhost all b 0.0.0.0/0 trust\"";
     static const char narrow[] = "local all a peer\nhost all b 127.0.0.1/32 trust\n";
 
-    (void)state;
     assert_string_equal(imported("127.0.0.1", "pg_hba", items), narrow);
     assert_string_equal(imported("127.0.0.1", "pg_hba_replica", items), narrow);
     assert_string_equal(
@@ -70,9 +69,8 @@ static void test_each_stored_list_is_narrowed_to_where_the_daemon_listened(void 
         "# Ours\nhost all b all trust\n");
 }
 
-static void test_the_neighbours_of_an_address_in_another_network_still_get_in(void **state)
+TEST(test_the_neighbours_of_an_address_in_another_network_still_get_in)
 {
-    (void)state;
     assert_string_equal(
         imported(
             FAR, "pg_hba",
@@ -81,13 +79,12 @@ static void test_the_neighbours_of_an_address_in_another_network_still_get_in(vo
         "host all a 198.51.100.7/32 trust\nhost all c all md5\nhost all d 198.51.100.0/24 trust\n");
 }
 
-static void test_the_network_of_this_machine_gets_in_if_the_server_listened_there(void **state)
+TEST(test_the_network_of_this_machine_gets_in_if_the_server_listened_there)
 {
     struct node *own = NULL;
     char address[64];
     char item[128];
 
-    (void)state;
     test_ok(samenet_own_networks(&ctl->tree, &own, &err), &err);
     if (own->first == NULL || strchr(own->first->text, ':') != NULL) {
         skip();
@@ -103,15 +100,10 @@ static void test_the_network_of_this_machine_gets_in_if_the_server_listened_ther
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_stored_list_is_narrowed_to_where_the_daemon_listened),
-        cmocka_unit_test(test_the_neighbours_of_an_address_in_another_network_still_get_in),
-        cmocka_unit_test(test_the_network_of_this_machine_gets_in_if_the_server_listened_there),
-    };
     int failures;
 
     test_ok(ctl_create(&ctl, &err), &err);
-    failures = cmocka_run_group_tests(tests, NULL, NULL);
+    failures = test_run_all();
     ctl_destroy(ctl);
     return failures;
 }

@@ -14,9 +14,8 @@ static void expect(const char *file, bool is_exact, const char *rules)
     assert_string_equal(bytes, rules);
 }
 
-static void test_only_the_listed_databases_and_roles_log_in(void **state)
+TEST(test_only_the_listed_databases_and_roles_log_in)
 {
-    (void)state;
     expect(
         "local all all peer\nhostssl shop app,\"a b\" 10.0.0.0/24 scram-sha-256\n"
         "host replication replicator samenet md5\nhost all postgres 10.0.0.1/32 trust\n"
@@ -25,30 +24,17 @@ static void test_only_the_listed_databases_and_roles_log_in(void **state)
     expect("local all all peer\n", true, "");
 }
 
-static void test_a_rule_that_a_reject_hides_admits_nobody(void **state)
+TEST(test_a_rule_that_a_reject_hides_admits_nobody)
 {
-    (void)state;
     expect(
         "host all all 10.1.0.0/16 reject\nhost all a 10.1.2.0/24 md5\nhost all b 10.0.0.0/8 md5\n",
         true, "host all all 10.1.0.0/16 reject\nhost all b 127.0.0.1/32 md5\n");
 }
 
-static void test_the_past_members_of_a_group_need_a_rule_for_everybody(void **state)
+TEST(test_the_past_members_of_a_group_need_a_rule_for_everybody)
 {
-    (void)state;
     expect("host all +staff all md5\nhost all a all md5\n", false, "host all a 127.0.0.1/32 md5\n");
     expect(
         "host all +staff all md5\nhost all all samenet md5\nhost all a all md5\n", true,
         "host all all 127.0.0.1/32 md5\n");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_the_listed_databases_and_roles_log_in),
-        cmocka_unit_test(test_a_rule_that_a_reject_hides_admits_nobody),
-        cmocka_unit_test(test_the_past_members_of_a_group_need_a_rule_for_everybody),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
