@@ -35,7 +35,7 @@ static bool print_config(const struct cluster *cluster, const char *lines, struc
         at += length + (at[length] != '\0');
     }
     if (fits && !tree_full(&tree)) {
-        tree_put(&tree, root, "manual_rejects", lines[0] == '\0' ? NULL : list);
+        tree_put(&tree, root, "manual_rejects", list); /* Only an empty list lifts the last ban. */
     }
     fits = fits && !tree_full(&tree) && tree_json_print(root, 0, out, &err) == STATUS_OK;
     free(memory);

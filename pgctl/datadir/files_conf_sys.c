@@ -22,6 +22,7 @@
 #include "pgctl/datadir/files_shared_sys.h"
 #include "pgctl/datadir/hba_edits_sys.h"
 #include "pgctl/datadir/hba_inherit_sys.h"
+#include "pgctl/datadir/hba_own_sys.h"
 #include "pgctl/format/opts.h"
 #include "pgctl/format/settings.h"
 #include "pgfiles/conf_line.h"
@@ -1051,6 +1052,10 @@ enum status files_write_settings(
     }
     files_act_end(files);
     free(merged_hba);
+    if (status == STATUS_OK && settings->own_hba && settings->hba_edit != NULL &&
+        !settings->hba_edit->is_deferred) {
+        hba_own_update(files, settings->hba_edit);
+    }
     return status;
 }
 

@@ -12,6 +12,10 @@
 #define BELOW     ", below: "
 #define LINE_SIZE (HBA_BAN_BYTES + 1)
 
+/* For a file that is the user's own. The user writes the first into the comment of a reject. */
+#define LOCAL_MARK  "this node only"
+#define LIFTED_MARK "# This ban was lifted on the primary: "
+
 /* --- Lists of rules. --- */
 
 struct item {
@@ -80,6 +84,11 @@ static bool admits(const struct item *item)
     return item->rule.kind == HBA_KIND_RULE && !hba_rule_rejects(&item->rule);
 }
 
+static bool is_utf8(struct hba_span span)
+{
+    return u8_check((const uint8_t *)span.text, span.length) == NULL;
+}
+
 /* It leaves out the options, which may have a password. */
 static void add_rule(const struct hba_rule *rule, struct hba_span users, struct text *out)
 {
@@ -107,6 +116,24 @@ static uint64_t read_anchor(const struct item *ban)
     return below == NULL
                ? 0
                : hba_file_rule_id(hba_first_line(&below[strlen(BELOW)], ban->rule.line.major).span);
+}
+
+/* A line with LOCAL_MARK has no id, so it is never taken for a ban. */
+static struct list read_own_file(const char *text, uint32_t major)
+{
+    struct list list = read_list(text, major);
+
+    list.ids.count = 0;
+    for (size_t i = 0; i < list.count; i++) {
+        struct item *line = &list.items[i];
+
+        if (hba_rule_rejects(&line->rule) && strstr(comment_of(line), LOCAL_MARK) != NULL) {
+            line->id = 0;
+        }
+        hba_ids_add(&list.ids, line->id, i);
+    }
+    hba_ids_sort(&list.ids);
+    return list;
 }
 
 static size_t measure_origin(const struct item *ban)
@@ -249,6 +276,178 @@ void hba_bans_insert(const struct hba_edit *edit, const char *rules, struct text
     free_list(&list);
 }
 
+/* --- A file that is the user's own. --- */
+
+struct update {
+    const struct hba_edit *edit;
+    const char *file;
+    const char *rest; /* Of the file; the output has what precedes it. */
+    struct list lines;
+    struct list bans; /* A marked ban is to be written in its place. */
+    struct list record;
+    struct text *out;
+};
+
+static struct update begin_update(
+    const struct hba_edit *edit, const struct hba_own *own, const char *file, struct text *out)
+{
+    return (struct update){
+        .edit = edit,
+        .file = file,
+        .rest = file,
+        .lines = read_own_file(file, own->major),
+        .bans = read_list(edit->bans, own->major),
+        .record = read_list(own->record, own->major),
+        .out = out,
+    };
+}
+
+static void end_update(struct update *update)
+{
+    free_list(&update->lines);
+    free_list(&update->bans);
+    free_list(&update->record);
+}
+
+/* The primary's user may move or delete the line of such a ban, and the setting follows. */
+static bool is_left_to_user(const struct update *update, uint64_t id)
+{
+    return update->edit->may_lift && has(&update->record.ids, id);
+}
+
+/* A line of the user's on the primary stays, and becomes a ban again. */
+static bool is_dropped(const struct update *update, const struct item *line)
+{
+    return has(&update->record.ids, line->id) && !has(&update->bans.ids, line->id) &&
+           (hba_file_is_ban(line->text) || !update->edit->may_lift);
+}
+
+/* The daemon's own lines are written again, because their place may have changed. */
+static bool is_rewritten(const struct update *update, const struct item *line)
+{
+    return hba_file_is_ban(line->text) && has(&update->bans.ids, line->id) &&
+           !update->edit->may_lift;
+}
+
+/* Without its exception, a ban would reject the very clients that the primary admits. A rule for
+ * all roles is rarely meant as one, and often has an address that differs on each node. */
+static bool lacks_exception(const struct item *ban, size_t place)
+{
+    const char *below = strstr(comment_of(ban), BELOW);
+    const struct hba_rule anchor =
+        hba_rule_of(below == NULL ? "" : &below[strlen(BELOW)], ban->rule.line.major);
+
+    return place == 0 && anchor.kind == HBA_KIND_RULE && !hba_rule_lists_all_users(&anchor);
+}
+
+static bool mark_bans(struct update *update, const struct hba_ids *places)
+{
+    bool has_all = true;
+
+    for (size_t i = 0; i < places->count; i++) {
+        struct item *ban = &update->bans.items[places->items[i].at];
+        const bool is_lacking =
+            !has(&update->lines.ids, ban->id) && !is_left_to_user(update, ban->id);
+
+        ban->is_marked = is_lacking && !lacks_exception(ban, places->items[i].id - 1);
+        has_all = has_all && ban->is_marked == is_lacking;
+    }
+    for (size_t i = 0; i < update->lines.count; i++) {
+        const struct item *line = &update->lines.items[i];
+
+        if (is_rewritten(update, line)) {
+            update->bans.items[hba_ids_find(&update->bans.ids, line->id)].is_marked = true;
+        }
+    }
+    return has_all;
+}
+
+/* Copies what precedes the line, and returns where the line ends. */
+static const char *reach_line(struct update *update, const struct item *line)
+{
+    const char *begin = &update->file[line->text - update->lines.bytes];
+    struct hba_reader reader = hba_reader_begin(begin, line->rule.line.major);
+    struct hba_line unused;
+
+    text_add_bytes(update->out, update->rest, (size_t)(begin - update->rest));
+    update->rest = begin;
+    (void)hba_next_line(&reader, &unused);
+    return reader.rest;
+}
+
+static void pass_line(struct update *update, const struct item *line)
+{
+    const char *end = reach_line(update, line);
+    const bool leaves = is_dropped(update, line) || is_rewritten(update, line);
+
+    if (!leaves || !hba_file_is_ban(line->text)) {
+        text_add(update->out, leaves ? LIFTED_MARK : "");
+        text_add_bytes(update->out, update->rest, (size_t)(end - update->rest));
+    }
+    update->rest = end;
+}
+
+static void add_ban(struct text *out, const struct item *ban)
+{
+    text_add(out, out->length == 0 || out->data[out->length - 1] == '\n' ? "" : "\n");
+    add_rule(&ban->rule, ban->rule.users, out);
+    text_add(out, HBA_BAN_MARK "\n");
+}
+
+bool hba_bans_apply(
+    const struct hba_edit *edit, const struct hba_own *own, const char *file, struct text *out)
+{
+    struct update update = begin_update(edit, own, file, out);
+    struct hba_ids places = place_bans(edit, &update.lines, &update.bans);
+    const bool has_all = mark_bans(&update, &places);
+    /* A file without rules admits nobody. HBA_ORIGINAL_MARK puts a rule inside a comment. */
+    const bool may_change = update.lines.count > 0 && !hba_file_has_original(file);
+    size_t next = 0;
+
+    for (size_t place = 0; may_change && place <= update.lines.count; place++) {
+        if (place == 0) { /* The comments at the top stay there. */
+            (void)reach_line(&update, &update.lines.items[0]);
+        } else {
+            pass_line(&update, &update.lines.items[place - 1]);
+        }
+        for (; next < places.count && places.items[next].id - 1 == place; next++) {
+            if (update.bans.items[places.items[next].at].is_marked) {
+                add_ban(out, &update.bans.items[places.items[next].at]);
+            }
+        }
+    }
+    text_add(out, update.rest);
+    free(places.items);
+    end_update(&update);
+    return has_all;
+}
+
+static void add_recorded(const struct item *ban, struct text *out)
+{
+    text_addf(out, "%.*s\n", (int)ban->rule.line.length, ban->rule.line.text);
+}
+
+void hba_bans_record(
+    const struct hba_edit *edit, const struct hba_own *own, const char *file, struct text *out)
+{
+    struct update update = begin_update(edit, own, file, out);
+
+    for (size_t i = 0; i < update.bans.count; i++) {
+        const struct item *ban = &update.bans.items[i];
+
+        if (has(&update.lines.ids, ban->id) || is_left_to_user(&update, ban->id)) {
+            add_recorded(ban, out);
+        }
+    }
+    /* The file could not be changed, so the next write tries again. */
+    for (size_t i = 0; i < update.lines.count; i++) {
+        if (is_dropped(&update, &update.lines.items[i])) {
+            add_recorded(&update.lines.items[i], out);
+        }
+    }
+    end_update(&update);
+}
+
 /* --- The file of the primary. --- */
 
 struct survey {
@@ -265,7 +464,7 @@ struct survey {
 
 static bool is_setting(const struct survey *survey, uint64_t id)
 {
-    return has(&survey->written, id) && !has(&survey->bans.ids, id);
+    return (survey->edit->is_own || has(&survey->written, id)) && !has(&survey->bans.ids, id);
 }
 
 /* A file is written from the top, so it is whole if it has the ids or the last rule. */
@@ -285,15 +484,22 @@ static bool is_whole(const struct survey *survey)
 
 static struct survey begin_survey(const struct hba_edit *edit, const char *file, uint32_t major)
 {
-    struct survey survey = {
-        .edit = edit,
-        .file = read_list(file, major),
-        .bans = read_list(edit->bans, major),
-        .written = hba_ids_read(edit->written),
-        .recorded = hba_ids_read(file),
-    };
+    struct survey survey = {.edit = edit, .bans = read_list(edit->bans, major)};
 
-    survey.is_sound = is_whole(&survey);
+    if (edit->is_own) {
+        const struct list record = read_list(edit->written, major);
+
+        survey.file = read_own_file(file, major);
+        survey.written = record.ids;
+        survey.is_sound = !edit->is_deferred && survey.file.count > 0;
+        free(record.items);
+        free(record.bytes);
+    } else {
+        survey.file = read_list(file, major);
+        survey.written = hba_ids_read(edit->written);
+        survey.recorded = hba_ids_read(file);
+        survey.is_sound = is_whole(&survey);
+    }
     for (size_t i = 0; i < survey.file.count; i++) {
         survey.is_sound = survey.is_sound && !is_mistake(&survey.file.items[i]);
     }
@@ -317,7 +523,8 @@ static bool is_missing(const struct survey *survey, const struct item *ban)
 static bool is_lifted(const struct survey *survey, const struct item *ban)
 {
     return survey->edit->may_lift && survey->is_sound && is_missing(survey, ban) &&
-           (has(&survey->recorded, ban->id) || was_added_on(ban, survey->edit->node));
+           (survey->edit->is_own || has(&survey->recorded, ban->id) ||
+            was_added_on(ban, survey->edit->node));
 }
 
 struct hba_ids hba_bans_find_lifted(const struct hba_edit *edit, const char *file, uint32_t major)
@@ -364,7 +571,8 @@ static const struct item *find_exception(
     for (size_t i = survey->admitting_count; i-- > 0;) {
         const struct item *item = &survey->file.items[survey->admitting[i]];
 
-        if (item->is_marked == is_marked && hba_rules_overlap(&item->rule, ban) != HBA_APART) {
+        if (item->is_marked == is_marked && (item->rule.kind == HBA_KIND_INCLUDE ||
+                                             hba_rules_overlap(&item->rule, ban) != HBA_APART)) {
             return item;
         }
     }
@@ -375,9 +583,13 @@ static void add_anchor(const struct survey *survey, const struct hba_rule *ban, 
 {
     const struct item *anchor = find_exception(survey, ban, false);
 
-    if (anchor != NULL) {
+    if (anchor != NULL && is_utf8(anchor->rule.line)) {
         text_add(out, BELOW);
-        add_rule(&anchor->rule, anchor->rule.users, out);
+        if (anchor->rule.kind == HBA_KIND_INCLUDE) {
+            text_add_bytes(out, anchor->rule.line.text, anchor->rule.line.length);
+        } else {
+            add_rule(&anchor->rule, anchor->rule.users, out);
+        }
     }
     text_add(out, "\n");
 }
@@ -394,7 +606,8 @@ static void renew(
     }
     ban->is_marked = true;
     text_add_bytes(out, ban->text, (size_t)(comment_of(ban) - ban->text));
-    if (measure_origin(ban) == 0 || (survey->recorded.count == 0 && !hba_file_is_ban(line->text))) {
+    if (measure_origin(ban) == 0 ||
+        (!survey->edit->is_own && survey->recorded.count == 0 && !hba_file_is_ban(line->text))) {
         text_addf(out, ADDED_ON "%s", survey->edit->node);
     } else {
         text_add_bytes(out, comment_of(ban), measure_origin(ban));
@@ -409,22 +622,18 @@ static void keep_local(struct survey *survey, const struct item *line, const cha
     char roles[LINE_SIZE];
 
     if (survey->result.why_local == NULL) {
-        const bool is_text =
-            u8_check((const uint8_t *)line->rule.users.text, line->rule.users.length) == NULL;
-
         text_print(
             roles, sizeof roles, "%.*s", (int)line->rule.users.length, line->rule.users.text);
         text_copy_short(
             survey->result.local_roles, sizeof survey->result.local_roles,
-            is_text ? roles : "a role");
+            is_utf8(line->rule.users) ? roles : "a role");
         survey->result.why_local = why;
     }
 }
 
 static const char *find_obstacle(const struct survey *survey, const struct hba_rule *rule)
 {
-    if (!hba_is_ban(rule) ||
-        u8_check((const uint8_t *)rule->line.text, rule->line.length) != NULL) {
+    if (!hba_is_ban(rule) || !is_utf8(rule->line)) {
         return "it has a file, a pattern or an option, is too long, or is not valid UTF-8";
     }
     if (find_exception(survey, rule, true) != NULL) {
@@ -453,6 +662,9 @@ static void add_new(struct survey *survey, const struct item *line, struct text 
     text_init(&ban, bytes[1], LINE_SIZE);
     if (!add_safe_roles(survey->edit, &line->rule, &roles)) {
         keep_local(survey, line, "it could lock out the members or the daemon");
+        if (survey->edit->is_own) {
+            return; /* A part of the line would be added to files that have the whole line. */
+        }
     }
     add_rule(&line->rule, (struct hba_span){roles.data, roles.length, line->rule.line.major}, &ban);
     id = hba_file_rule_id(hba_first_line(ban.data, line->rule.line.major).span);
@@ -475,7 +687,7 @@ static void visit(struct survey *survey, size_t at, struct text *out)
     struct item *line = &survey->file.items[at];
     const size_t stored = hba_ids_find(&survey->bans.ids, line->id);
 
-    if (admits(line)) {
+    if (admits(line) || (survey->edit->is_own && line->rule.kind == HBA_KIND_INCLUDE)) {
         line->is_marked = !is_setting(survey, line->id) && is_relied_on(survey, at);
         if (line->is_marked || is_setting(survey, line->id)) {
             survey->admitting[survey->admitting_count++] = at;

@@ -9,6 +9,8 @@
  * The comment names the last rule of the settings that is an exception from the ban. A ban without
  * such a rule comes first. The setting is apart from pg_hba, because nodes may have their own
  * lists, and tools replace the cluster's list as a whole.
+ *
+ * In a file that is the user's own (hba_own_sys.h), each rule counts as one of the settings.
  */
 #ifndef PGBATON_PGCTL_DATADIR_HBA_BANS_SYS_H
 #define PGBATON_PGCTL_DATADIR_HBA_BANS_SYS_H
@@ -40,5 +42,24 @@ struct hba_spread {
 /* Adds the lines that manual_rejects must have for this file of the primary. */
 struct hba_spread hba_bans_spread(
     const struct hba_edit *edit, const char *file, uint32_t major, struct text *out);
+
+/* --- A file that is the user's own. --- */
+
+struct hba_own {
+    const char *record; /* The bans that the file had at the last write. */
+    uint32_t major;
+};
+
+/*
+ * Adds the file with the bans that it lacks, and without those that were lifted. A lifted line of
+ * the user's becomes a comment, and all other bytes stay. False if a ban is left out, because the
+ * file lacks its exception.
+ */
+bool hba_bans_apply(
+    const struct hba_edit *edit, const struct hba_own *own, const char *file, struct text *out);
+
+/* Adds the next record for this file. */
+void hba_bans_record(
+    const struct hba_edit *edit, const struct hba_own *own, const char *file, struct text *out);
 
 #endif

@@ -23,6 +23,8 @@ struct hba_edit {
     char *bans;  /* The lines of manual_rejects. */
     char *roles; /* The daemon's roles, and their groups with a "+", each between line breaks. */
     char node[CONF_NAME_MAX];
+    bool is_own;       /* The file is not generated; see hba_own_sys.h. */
+    bool has_bans_key; /* The configuration has manual_rejects, even if it is empty. */
     bool knows_groups;
     bool has_written_bans; /* `written` is of these very `bans`. */
     bool leads;            /* This node is the primary, or becomes it. */
@@ -31,7 +33,8 @@ struct hba_edit {
     /* What the last merge or look has found. */
     bool is_deferred; /* Somebody is writing the file, so it was left alone. */
     bool is_ident_deferred;
-    bool is_set_aside; /* These two tell what the last merge has newly done. */
+    bool has_changed_own; /* hba_own_update() has replaced the file. */
+    bool is_set_aside;    /* These two tell what the last merge has newly done. */
     bool admits_members;
     char why[200];  /* With is_set_aside: the first such line of `copy`, and why. */
     uint64_t seen;  /* The files_shared_sum() of the file. */

@@ -1240,6 +1240,10 @@ struct job *local_conf_job(struct local *local, job_next *next)
         job->settings.ident = end(&text, &failed);
     }
     job->settings.own_hba = pgparams->hba_managed && pgparams->hba == NULL;
+    /* Without a server, the file may have come from a backup that is older than a ban. */
+    if (job->settings.own_hba && local->facts.run != PG_RUN_UP) {
+        job->hba_edit.may_lift = false;
+    }
     job->settings.own_ident = pgparams->ident_managed && pgparams->ident == NULL;
     job->settings.passfile = print_passfile(local, &failed);
     free(pgparams);

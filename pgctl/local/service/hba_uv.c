@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/clock_sys.h"
 #include "base/hosts_sys.h"
+#include "base/log.h"
 #include "base/time.h"
 #include "conf/hba.h"
 #include "conf/value.h"
@@ -32,6 +33,8 @@ struct hba_state {
     uint32_t refused_sum;
     uint32_t bans_sum; /* Of the last write. */
     bool has_led;      /* This node was the primary at that write. */
+    bool is_own;       /* The file was the user's own at that write. */
+    uint32_t why_sum;  /* Of the reason why that write has left out a ban. */
     uint32_t kept_sum; /* See hba_has_kept(); 0: none. */
     bool is_as_set;
     uint64_t seen;
@@ -157,7 +160,7 @@ static char *print_roles(const struct local *local, const char *groups)
 
 bool hba_knows_file(const struct local *local)
 {
-    return local->hba_state->sums[0] != '\0';
+    return local->hba_state->sums[0] != '\0' || local->hba_state->is_own;
 }
 
 bool hba_leads(const struct local *local)
@@ -182,13 +185,15 @@ void hba_describe(const struct local *local, const char *groups, struct hba_edit
     text_copy_cut(edit->node, sizeof edit->node, local->conf->name);
     edit->logins = print_logins(local);
     edit->bans = print_lines(local->dynamic.manual_rejects);
+    edit->has_bans_key = local->dynamic.manual_rejects != NULL;
     edit->roles = print_roles(local, groups);
     edit->knows_groups = groups != NULL;
     edit->has_written_bans = state->bans_sum == crc32c(0, edit->bans, strlen(edit->bans));
     edit->may_lift = state->has_led;
     edit->rest_ms = REST_MS;
     edit->own = state->seen;
-    if (hba_knows_file(local)) {
+    edit->is_own = state->is_own;
+    if (state->sums[0] != '\0') {
         edit->written = strdup(state->sums);
         ASSERT(edit->written != NULL);
     }
@@ -247,6 +252,7 @@ void hba_prepare_job(struct local *local, struct job *job)
     edit->leads = local_role(local) != PGPARAMS_ROLE_REPLICA;
     state->has_led = state->has_led && edit->leads;
     hba_describe(local, NULL, edit);
+    edit->is_own = false; /* The merge is only for a file that is to be generated. */
     edit->was_refused = state->suspects_edit;
     edit->refused_sum = state->refused_sum;
     /* Without a server, a file that lacks our marks may have come with initdb or a backup. */
@@ -257,6 +263,22 @@ void hba_prepare_job(struct local *local, struct job *job)
     if (local->facts.run != PG_RUN_UP || hba_overdue_ms(local) >= PATIENCE_MS) {
         edit->rest_ms = 0;
     }
+}
+
+static void tell_own(struct hba_state *state, const struct hba_edit *edit)
+{
+    const uint32_t why_sum = crc32c(state->bans_sum, edit->why, strlen(edit->why));
+
+    if (edit->has_changed_own) {
+        act_log("settings", "pg_hba.conf was updated with the manual rejects of the primary");
+    }
+    if (edit->why[0] != '\0' && why_sum != state->why_sum) {
+        log_warning(
+            "could not update pg_hba.conf with the manual rejects of the primary: %s; compare the "
+            "file with the primary's, and edit it on this node",
+            edit->why);
+    }
+    state->why_sum = why_sum;
 }
 
 void hba_note_job(struct local *local, const struct job *job)
@@ -283,6 +305,10 @@ void hba_note_job(struct local *local, const struct job *job)
     state->seen = edit->seen;
     state->is_as_set = edit->is_as_set;
     state->suspects_edit = state->suspects_edit && !edit->was_refused;
+    state->is_own = job->settings.own_hba;
+    if (state->is_own) {
+        tell_own(state, edit);
+    }
     if (edit->is_set_aside) {
         act_log(
             "settings",
@@ -310,5 +336,6 @@ void hba_note_refusal(struct local *local, uint32_t sum)
 void hba_forget(struct local *local)
 {
     local->hba_state->sums[0] = '\0';
+    local->hba_state->is_own = false;
     local->hba_state->has_led = false;
 }

@@ -17,8 +17,8 @@ void hba_add_rules(const struct job *job, const struct node *list, struct text *
  * group of the daemon's roles, or is NULL. */
 void hba_describe(const struct local *local, const char *groups, struct hba_edit *edit);
 
-/* True if the daemon has generated the file for the running server. With the second, this node is
- * also the primary or the standby leader. */
+/* True if the daemon has generated the file for the running server, or has given the user's own
+ * file its bans. With the second, this node is also the primary or the standby leader. */
 bool hba_knows_file(const struct local *local);
 bool hba_leads(const struct local *local);
 

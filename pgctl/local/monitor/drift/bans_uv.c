@@ -8,6 +8,7 @@
 #include "base/clock_sys.h"
 #include "base/log.h"
 #include "pgctl/datadir/hba_bans_sys.h"
+#include "pgctl/datadir/hba_own_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/service/conf_uv.h"
@@ -41,7 +42,10 @@ static enum status work_look(struct job *job, struct err *err)
 {
     struct look_args *args = job_args(job, sizeof *args);
     char *file = NULL;
-    const enum status status = hba_edits_read(&job->files, args->load_wall_ms, &file, err);
+    const enum status status =
+        job->hba_edit.is_own
+            ? hba_own_read(&job->files, args->load_wall_ms, &job->hba_edit, &file, err)
+            : hba_edits_read(&job->files, args->load_wall_ms, &file, err);
     struct text lines;
 
     if (file == NULL) {
@@ -101,7 +105,8 @@ static void after_look(struct local *local, struct job *job)
                     "that line is added again; to lift the ban, delete the line from the new file");
         hba_defer(local);
     }
-    if (spread->why_local != NULL && local->bans->leads) {
+    /* The user's own files may all have that reject, and hba_differs reports those that do not. */
+    if (spread->why_local != NULL && local->bans->leads && !job->hba_edit.is_own) {
         findings_add(&found, FINDING_HBA_REJECT_LOCAL, spread->local_roles, spread->why_local);
     }
     local->bans->needs_groups = spread->needs_groups;
