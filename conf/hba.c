@@ -353,34 +353,12 @@ bool hba_is_ban(const struct hba_rule *rule)
            hba_without_comment(rule->line).length <= HBA_BAN_BYTES;
 }
 
-static bool has_line(const struct node *lines, const struct node *line)
-{
-    const struct node *at = lines->first;
-
-    while (at != NULL && !tree_equal(at, line)) {
-        at = at->next;
-    }
-    return at != NULL;
-}
-
 void hba_keep_bans(struct tree *tree, struct node *config, const struct node *stored)
 {
     const struct node *bans = stored == NULL ? NULL : tree_child(stored, "manual_rejects");
-    struct node *wanted = tree_child_mutable(config, "manual_rejects");
 
-    if (bans == NULL || bans->kind != NODE_LIST || (wanted != NULL && tree_equal(wanted, bans))) {
-        return;
-    }
-    if (wanted == NULL || wanted->kind == NODE_NULL) {
-        tree_put(tree, config, "manual_rejects", tree_copy(tree, bans));
-        return;
-    }
-    /* Any other kind is refused when the configuration is checked. */
-    for (const struct node *at = bans->first; at != NULL && wanted->kind == NODE_LIST;
-         at = at->next) {
-        if (!has_line(wanted, at)) {
-            tree_append(wanted, tree_copy(tree, at));
-        }
+    if (stored != NULL) {
+        tree_put(tree, config, "manual_rejects", bans == NULL ? NULL : tree_copy(tree, bans));
     }
 }
 

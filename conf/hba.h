@@ -79,8 +79,8 @@ bool hba_is_ban(const struct hba_rule *rule);
 /* Each item of manual_rejects must be one such line. `lines` may be NULL. */
 void hba_check_bans(const struct node *lines, struct problems *problems);
 
-/* Adds the lines of manual_rejects that only `stored` has, which may be NULL. A file that replaces
- * the configuration may be older than a ban, and must not lift it. Check tree_full(). */
+/* Gives `config` the manual_rejects of `stored`, unless that is NULL. A file that replaces the
+ * configuration may be older than a ban, or than its removal. Check tree_full(). */
 void hba_keep_bans(struct tree *tree, struct node *config, const struct node *stored);
 
 /* Warns if the settings of this node let no replica in, or no pg_rewind. With `is_new`, those of a

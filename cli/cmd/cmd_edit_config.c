@@ -165,7 +165,9 @@ static int make_wanted(struct ctl *ctl, const struct change *change, struct node
     if (status != CTL_OK) {
         return status;
     }
-    if (*config != stored) {
+    /* The dump of a cluster brings its bans to one that has never had any. */
+    if (change->replace != NULL ||
+        (change->wanted != NULL && tree_child(stored, "manual_rejects") != NULL)) {
         hba_keep_bans(&ctl->tree, *config, stored);
     }
     return apply_settings(ctl, change, *config);

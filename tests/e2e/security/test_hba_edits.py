@@ -98,6 +98,12 @@ def test_a_reject_on_the_primary_spreads_and_so_does_its_removal(lab):
 
     delete_line(lab, old, "host all guest")
     await_all(lab, "guest", "password")
+    # An older file does not bring a ban back.
+    lifted = settings(lab)
+    assert lab.rest(old, "/config", "PUT", config) == (200, lifted)
+    (lab.dir / "older.json").write_text(json.dumps(config))
+    lab.ctl("edit-config", "--force", "--replace", str(lab.dir / "older.json"))
+    assert settings(lab) == lifted
     put_on_top(lab, old, "host all +temps all reject", "host replication +staff all reject")
     lab.ctl("reload", old, "--force")
     await_all(lab, "temp", "rejects")
