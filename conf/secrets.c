@@ -345,6 +345,53 @@ void secrets_unmask(
     }
 }
 
+static const char *without_tags(struct tree *tree, const char *text)
+{
+    char bare[MASKED_SIZE];
+    struct text out;
+
+    text_init(&out, bare, sizeof bare);
+    for (const char *at = text; *at != '\0';) {
+        const bool is_tagged =
+            strnlen(at, MASK_SIZE - 1) == MASK_SIZE - 1 && is_only_mask(at, MASK_SIZE - 1);
+
+        text_add_bytes(&out, at, is_tagged ? strlen(MASK_STARS) : 1);
+        at += is_tagged ? MASK_SIZE - 1 : 1;
+    }
+    return text_overflowed(&out) ? text : tree_text(tree, bare);
+}
+
+const struct node *secrets_guess_unmasked(
+    struct tree *tree, const struct node *config, const struct node *stored)
+{
+    char unused[2][TREE_PATH_MAX];
+    struct tree_walk walk;
+    struct node *copy;
+    struct text kept;
+    struct text stale;
+
+    if (!has_mask(config)) {
+        return config;
+    }
+    copy = tree_copy(tree, config);
+    if (tree_full(tree)) {
+        return NULL;
+    }
+    tree_walk_init(&walk, copy);
+    while (!tree_full(tree) && tree_walk_next(&walk)) {
+        for (struct node *child = walk.leaving ? NULL : walk.node->first; child != NULL;
+             child = child->next) {
+            child->text = is_mask(child) ? without_tags(tree, child->text) : child->text;
+        }
+    }
+    text_init(&kept, unused[0], sizeof unused[0]);
+    text_init(&stale, unused[1], sizeof unused[1]);
+    if (!tree_full(tree)) {
+        secrets_unmask(tree, copy, stored, NULL, &kept, &stale);
+    }
+    return tree_full(tree) ? NULL : copy;
+}
+
 /* --- A text that leaves the machine. --- */
 
 void secrets_init(struct secrets *secrets, struct tree *tree)

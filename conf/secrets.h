@@ -37,6 +37,11 @@ void secrets_unmask(
     struct tree *tree, struct node *config, const struct node *stored,
     const struct secrets_tagger *tagger, struct text *kept, struct text *stale);
 
+/* A copy of `config` as secrets_unmask() will leave it if each tag is right. It is only for
+ * display, because it checks no tag. NULL if the tree is full. */
+const struct node *secrets_guess_unmasked(
+    struct tree *tree, const struct node *config, const struct node *stored);
+
 /* The first value that is exactly what secrets_mask() makes, or NULL. `root` may be NULL. */
 const struct node *secrets_find_mask(const struct node *root);
 

@@ -28,6 +28,7 @@
 #include "conf/conf.h"
 #include "conf/hba.h"
 #include "conf/misspelt.h"
+#include "conf/secrets.h"
 #include "conf/tree_yaml.h"
 #include "conf/value.h"
 
@@ -398,10 +399,20 @@ static enum outcome change_to(
         return OUTCOME_DONE;
     }
     if (!change->quiet) {
-        if (show_difference(ctl, edited->before, wanted) != CTL_OK) {
+        /* The masks are still sent, because only the daemon can check their tags. */
+        const struct node *shown = secrets_guess_unmasked(&ctl->tree, wanted, edited->config);
+
+        if (shown == NULL) {
+            (void)ctl_error("out of memory");
             return OUTCOME_ENDED;
         }
-        tell_effects(ctl, change, edited, wanted);
+        if (show_difference(ctl, edited->before, shown) != CTL_OK) {
+            return OUTCOME_ENDED;
+        }
+        if (tree_equal(edited->config, shown)) {
+            text_add(&ctl->text, "Only masks differ, and they stand for the stored values.\n");
+        }
+        tell_effects(ctl, change, edited, shown);
         if (ctl_print(ctl) != CTL_OK) {
             return OUTCOME_ENDED;
         }

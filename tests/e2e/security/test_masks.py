@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import json
+import re
 
 from lab import API_PASSWORD, API_USER, Lab
 
@@ -56,7 +57,9 @@ def test_a_saved_mask_keeps_only_the_value_for_which_it_stood():
             assert status == 200 and json.loads(body) == good
             assert {KEY, f"postgresql.pg_hba[{len(rules)}]"} <= set(kept.split(", "))
             change({"retry_timeout": 3})
-            said = lab.ctl("edit-config", "--replace", str(file), "--force", "--quiet").stdout
+            said = lab.ctl("edit-config", "--replace", str(file), "--force").stdout
             assert KEY in said
+            changes = [line for line in said.splitlines() if re.match(r"[-+](?![-+]{2})", line)]
+            assert changes and all("retry_timeout" in line for line in changes), said
             lab.wait_for(lambda: lab.rest(primary, "/config")[1] == good, "the saved configuration")
         lab.assert_nothing_lost(probe)
