@@ -5,7 +5,9 @@ minutes, because a full replica waits for five before it is cloned.
 """
 
 import contextlib
+import os
 import re
+import shutil
 import time
 
 import psycopg2
@@ -123,3 +125,26 @@ def test_the_cluster_becomes_whole_after_the_drop(make_lab, waits):
             lab.assert_nothing_lost(writer)
         rows = "SELECT writer, id FROM probe ORDER BY 1, 2"
         assert all(lab.sql(name, rows) == lab.sql(primary, rows) for name in replicas)
+
+
+def test_a_full_replica_that_runs_on_an_older_timeline_is_cloned():
+    """A file in a database's folder stands for the table, so that only the WAL receiver fails."""
+    dcs = DCS | {"ttl": 10, "postgresql": {"parameters": {"wal_keep_size": "128MB"}}}
+    with BareLab(dcs=dcs, volumes={"postgres": REPLICA_MIB}) as lab:
+        lab.start()
+        lab.wait_until_synchronous()
+        old, full = lab.wait_for_primary(), lab.replicas()[0]
+        node, before = lab.nodes[full], clones(lab, full)
+        with lab.probe() as probe:
+            with open(node.data / "base/1/99999", "wb") as table:
+                os.posix_fallocate(table.fileno(), 0, shutil.disk_usage(node.home).free - (1 << 20))
+            lab.sql(old, "SELECT pg_logical_emit_message(true, 'x', repeat('x', 50000000))")
+            lab.wait_for(lambda: "pg_wal is full" in listed(lab), "a full replica")
+            postmaster = node.postmaster()
+            lab.kill_node(old)
+            lab.wait_for_another_primary(old)
+            lab.boot(old)
+        assert node.postmaster() == postmaster and lab.sql(full, "SELECT 1")
+        wait_long(lab, lambda: clones(lab, full) > before, STUCK_SECONDS + 60, "the clone")
+        lab.wait_until_healthy()
+        lab.assert_nothing_lost(probe)
