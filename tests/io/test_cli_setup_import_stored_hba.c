@@ -98,12 +98,14 @@ TEST(test_the_network_of_this_machine_gets_in_if_the_server_listened_there)
         strstr(imported("0.0.0.0", "pg_hba", "\"host all a samenet trust\""), own->first->text));
 }
 
-int main(void)
+static void create_ctl(void)
 {
-    int failures;
-
     test_ok(ctl_create(&ctl, &err), &err);
-    failures = test_run_all();
-    ctl_destroy(ctl);
-    return failures;
 }
+
+static void destroy_ctl(void)
+{
+    ctl_destroy(ctl);
+}
+
+AROUND_ALL_TESTS(create_ctl, destroy_ctl);

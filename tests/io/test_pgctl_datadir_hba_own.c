@@ -28,12 +28,11 @@ static struct hba_edit edit;
 static char path[TEST_PATH_SIZE];
 static char bans[TEXT_SIZE];
 
-static int set_up(void **state)
+static void set_up(void)
 {
     static char logins[] = "host replication rep 10.0.0.2/32 reject\n";
     static char roles[] = "\npostgres\nrep\n";
 
-    (void)state;
     edit = (struct hba_edit){
         .logins = logins,
         .bans = bans,
@@ -48,16 +47,15 @@ static int set_up(void **state)
     test_path(path, edit.dir, "pg_hba.conf");
     text_copy_cut(files.config_dir, sizeof files.config_dir, edit.dir);
     text_copy_cut(files.data_dir, sizeof files.data_dir, edit.dir);
-    return 0;
 }
 
-static int tear_down(void **state)
+static void tear_down(void)
 {
-    (void)state;
     free(edit.written);
     test_dir_remove(edit.dir);
-    return 0;
 }
+
+AROUND_EACH_TEST(set_up, tear_down);
 
 static void put(const char *text)
 {
@@ -93,7 +91,7 @@ static const char *spread(void)
     return lines;
 }
 
-static void test_a_ban_comes_and_goes_and_all_other_bytes_stay(void **state)
+TEST(test_a_ban_comes_and_goes_and_all_other_bytes_stay)
 {
     static const char *const cases[][3] = {
   /* clang-format off */
@@ -111,7 +109,6 @@ static void test_a_ban_comes_and_goes_and_all_other_bytes_stay(void **state)
     };
     struct stat info;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const char *stored;
 
@@ -127,17 +124,15 @@ static void test_a_ban_comes_and_goes_and_all_other_bytes_stay(void **state)
     }
 }
 
-static void test_an_added_line_follows_its_exception(void **state)
+TEST(test_an_added_line_follows_its_exception)
 {
-    (void)state;
     put("host all all samenet md5");
     assert_string_equal(update(BELOW CLIENTS), "host all all samenet md5\n" ADDED);
     assert_string_equal(update(STORED), ADDED "host all all samenet md5\n");
 }
 
-static void test_only_a_lifted_ban_disables_a_line_of_the_user(void **state)
+TEST(test_only_a_lifted_ban_disables_a_line_of_the_user)
 {
-    (void)state;
     put(BAN CLIENTS);
     assert_string_equal(update(""), BAN CLIENTS);
     assert_string_equal(update(STORED), BAN CLIENTS);
@@ -156,11 +151,10 @@ static void test_only_a_lifted_ban_disables_a_line_of_the_user(void **state)
     assert_string_equal(update(""), LIFTED BAN CLIENTS);
 }
 
-static void test_only_a_sound_file_of_the_primary_lifts_a_ban(void **state)
+TEST(test_only_a_sound_file_of_the_primary_lifts_a_ban)
 {
     FILE *writer;
 
-    (void)state;
     put(CLIENTS);
     assert_string_equal(update(STORED), ADDED CLIENTS);
     put(CLIENTS);
@@ -177,11 +171,10 @@ static void test_only_a_sound_file_of_the_primary_lifts_a_ban(void **state)
     assert_string_equal(spread(), STORED);
 }
 
-static void test_a_file_that_is_left_alone_lifts_no_ban(void **state)
+TEST(test_a_file_that_is_left_alone_lifts_no_ban)
 {
     char target[TEST_PATH_SIZE];
 
-    (void)state;
     put(CLIENTS);
     edit.rest_ms = 60000;
     assert_string_equal(update(STORED), CLIENTS);
@@ -198,19 +191,4 @@ static void test_a_file_that_is_left_alone_lifts_no_ban(void **state)
     assert_string_equal(update(STORED), CLIENTS);
     edit.may_lift = true;
     assert_string_equal(spread(), STORED);
-}
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CASE(test_a_ban_comes_and_goes_and_all_other_bytes_stay),
-        CASE(test_an_added_line_follows_its_exception),
-        CASE(test_only_a_lifted_ban_disables_a_line_of_the_user),
-        CASE(test_only_a_sound_file_of_the_primary_lifts_a_ban),
-        CASE(test_a_file_that_is_left_alone_lifts_no_ban),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
