@@ -637,3 +637,21 @@ TEST(test_the_forks_of_a_line_are_told_from_the_timeline_of_a_node_on)
     assert_int_equal(forks.count, PG_FORKS_MAX);
     assert_int_equal(forks.items[0].lsn, cluster.last.start.lsn);
 }
+
+TEST(test_commits_made_alone_count_only_from_the_epoch_of_the_marker)
+{
+    struct pg_record record = {.data_dir_id = A * 10};
+
+    grant(1, A, 0, 100, 1);
+    grant(2, A, 1, 300, 1);
+    grant(3, B, 2, 500, 2);
+    cluster.history[1].ended_alone = true;
+    /* With the marker of epoch 3, the node has rejoined since those commits. */
+    for (record.marker_epoch = 0; record.marker_epoch <= 3; record.marker_epoch++) {
+        assert_int_equal(
+            rejoin_has_committed_alone(&cluster, &record),
+            record.marker_epoch == 1 || record.marker_epoch == 2);
+    }
+    record = (struct pg_record){.data_dir_id = C * 10, .marker_epoch = 2};
+    assert_false(rejoin_has_committed_alone(&cluster, &record));
+}
