@@ -20,7 +20,7 @@ from restore_exact_helpers import now
 
 SECTION = manual.section("restore", "Get a table back from a copy")
 ORDERS = """
-DROP TABLE IF EXISTS orders;
+DROP TABLE IF EXISTS orders, orders_conflicts;
 CREATE TABLE orders (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, status text, note text,
                      details json DEFAULT '{}');
 CREATE TRIGGER quiet BEFORE UPDATE ON orders
@@ -226,7 +226,7 @@ def test_a_cascade_is_undone_beside_a_new_row_with_an_old_unique_value(lab, node
         lost = "SELECT id FROM tickets WHERE order_id IS DISTINCT FROM id"
         assert psql(node, "shop", lost) == "7"
     finally:
-        psql(node, "shop", "DROP TABLE IF EXISTS items, tickets, orders_conflicts")
+        psql(node, "shop", "DROP TABLE IF EXISTS items, tickets")
 
 
 def test_many_small_commits_have_their_sum_and_their_first_one(lab, node):
