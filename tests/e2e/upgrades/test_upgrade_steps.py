@@ -8,7 +8,8 @@ from lab import ROOT, now
 from release import NEWEST, primary_last, switch, upgrade
 
 # The commands of "Before you upgrade" that this file runs.
-STEPS = {"pgbatonctl edit-config -s strict_reads=true"}
+STEPS = {"pgbatonctl edit-config -s strict_reads=true",
+         "pgbatonctl edit-config -s shared_authority=null"}
 
 
 def test_these_are_the_commands_of_the_changelog_that_change_settings():
