@@ -14,7 +14,6 @@
 
 #include "base/assert.h"
 #include "base/clock_sys.h"
-#include "base/file_sys.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "base/path.h"
@@ -44,6 +43,7 @@
 #include "pgctl/local/core/wake_uv.h"
 #include "pgctl/local/scan/look_uv.h"
 #include "pgctl/local/scan/measure_uv.h"
+#include "pgctl/local/service/address_uv.h"
 #include "pgctl/local/service/check_uv.h"
 #include "pgctl/local/service/conf_uv.h"
 #include "pgctl/local/service/record_uv.h"
@@ -73,16 +73,7 @@
 
 void local_dismiss_guard(struct local *local)
 {
-    static const struct guard_address none;
-    char path[FILES_PATH_SIZE + sizeof "/postmaster.pid"];
-
-    /* `pg_ctl stop` returns before the last process is gone. Until then the guard refuses to end,
-     * and would keep the floating address of a pause for good. */
-    path_print(path, sizeof path, "%s/postmaster.pid", local->files.data_dir);
-    if (local->is_free && local->conf->vip != NULL && local->status.phase != GUARD_PHASE_IDLE &&
-        !file_exists(path) && guard_client_address(&local->guard, &none) == 0) {
-        log_warning("could not ask the guard to remove the VIP");
-    }
+    address_end(local);
     if (guard_client_is_up(&local->guard) && guard_client_shutdown(&local->guard) == 0) {
         log_warning("could not ask the guard to exit");
     }

@@ -8,8 +8,10 @@
 #include <string.h>
 
 #include "base/clock_sys.h"
+#include "base/file_sys.h"
 #include "base/ip_sys.h"
 #include "base/log.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "conf/value.h"
@@ -138,6 +140,18 @@ void address_begin(struct local *local)
     note_setting(local);
     if (local->conf->vip == NULL) {
         (void)guard_client_address(&local->guard, &none);
+    }
+}
+
+/* `pg_ctl stop` returns before the last process is gone, and until then the guard refuses to exit.
+ * The addresses are named, because this guard may not be the one that has added them. */
+void address_end(struct local *local)
+{
+    char path[FILES_PATH_SIZE + sizeof "/postmaster.pid"];
+
+    path_print(path, sizeof path, "%s/postmaster.pid", local->files.data_dir);
+    if (local->conf->vip != NULL && guard_client_is_up(&local->guard) && !file_exists(path)) {
+        tell_guard(local, 0);
     }
 }
 
