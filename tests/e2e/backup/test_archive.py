@@ -9,6 +9,8 @@ import pytest
 from backup_helpers import archive_command, make_dir
 from lab import BareLab
 
+pytestmark = pytest.mark.rotates
+
 ARCHIVER = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'archiver'"
 
 
@@ -81,7 +83,6 @@ def set_command(lab, command):
     lab.wait_for(lambda: lab.sql(lab.primary(), "SHOW archive_command") == [(command,)], "a reload")
 
 
-@pytest.mark.rotates
 def test_neither_a_pause_of_the_archiving_nor_a_refused_partial_segment_leaves_a_gap(lab):
     lab.wait_until_synchronous()
     old = lab.wait_for_primary()
@@ -104,7 +105,6 @@ def count_offers(lab):
     return len((lab.dir / "archive" / "offers").read_text().split())
 
 
-@pytest.mark.rotates
 def test_an_archive_that_goes_down_is_not_taken_for_one_that_has_the_files(lab):
     """It takes the first files of the new timeline, and then none while PostgreSQL is idle."""
     lab.wait_until_synchronous()
@@ -137,7 +137,6 @@ def back_up(lab, name):
     )
 
 
-@pytest.mark.rotates
 def test_restore_command_tells_half_a_file_from_one_that_the_archive_has(lab):
     lab.patch_config({"postgresql": {"recovery_conf": {
         "restore_command": f"cp {lab.dir}/archive/%f %p"}}})
@@ -157,7 +156,6 @@ def test_restore_command_tells_half_a_file_from_one_that_the_archive_has(lab):
     lab.wait_until_synchronous()
 
 
-@pytest.mark.rotates
 def test_a_gap_that_nobody_can_fill_is_told_and_holds_up_a_demotion_until_a_backup(lab):
     old, segments = lose_primary_with_backlog(lab)
     primary = lab.wait_for_primary()

@@ -9,6 +9,8 @@ from backup_helpers import archive_command, make_dir
 from lab import POSTGRES_PORT, BareLab, Lab, own_by_postgres
 from rejoin_helpers import diverge
 
+pytestmark = pytest.mark.rotates
+
 
 def use_backup(node, archive, backup):
     """Its settings have a method that needs no primary."""
@@ -90,7 +92,6 @@ def test_a_cluster_without_data_goes_on_with_a_backup():
 
 
 @pytest.mark.parametrize("fault", [Lab.kill_node, Lab.kill_postmaster])
-@pytest.mark.rotates
 def test_a_restore_command_that_hangs_does_not_prevent_a_failover(fault):
     with BareLab() as lab:
         gone = lab.dir / "archive-is-gone"
@@ -110,7 +111,6 @@ def test_a_restore_command_that_hangs_does_not_prevent_a_failover(fault):
         lab.wait_for(lambda: lab.primary() and lab.epoch() > epoch, "the next primary")
 
 
-@pytest.mark.rotates
 def test_a_slow_recovery_end_command_is_not_taken_for_a_restore_command():
     with BareLab(dcs={"postgresql": {"parameters": {"recovery_end_command": "sleep 5"}}}) as lab:
         lab.start()
@@ -121,7 +121,6 @@ def test_a_slow_recovery_end_command_is_not_taken_for_a_restore_command():
         assert (lab.wait_for_primary(), lab.epoch()) == (new, epoch + 1)
 
 
-@pytest.mark.rotates
 def test_a_replica_streams_past_a_promotion_before_it_asks_the_archive():
     """The old primary may archive the segment in which the timelines part, with its own end."""
     with BareLab() as lab:
@@ -141,7 +140,6 @@ def test_a_replica_streams_past_a_promotion_before_it_asks_the_archive():
 
 
 @pytest.mark.parametrize("has_tag", [True, False])
-@pytest.mark.rotates
 def test_a_replica_without_a_stream_replays_nothing_that_the_old_primary_wrote_alone(has_tag):
     with BareLab() as lab:
         archive, gate = make_dir(lab.dir / "archive"), lab.dir / "archive-is-open"
@@ -181,7 +179,6 @@ def test_a_replica_without_a_stream_replays_nothing_that_the_old_primary_wrote_a
         assert "diverged" not in log.read_text()
 
 
-@pytest.mark.rotates
 def test_a_recovery_by_hand_in_a_pause_keeps_its_restore_command():
     with BareLab(dcs={"synchronous_mode": "quorum"}) as lab:
         lab.start()
@@ -209,7 +206,6 @@ def test_a_recovery_by_hand_in_a_pause_keeps_its_restore_command():
                      "the names of the daemon")
 
 
-@pytest.mark.rotates
 def test_a_rewound_node_does_not_replay_its_own_wal_if_only_the_archive_has_the_fork():
     with BareLab() as lab:
         archive = make_dir(lab.dir / "archive")

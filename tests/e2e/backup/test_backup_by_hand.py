@@ -9,6 +9,8 @@ from repository import archive_a_segment, skip_unless_it_knows_postgresql
 from restore_exact_helpers import copy_of, now, refusal, start_story
 from windows import promise
 
+pytestmark = pytest.mark.rotates
+
 
 @pytest.fixture(name="lab", scope="module")
 def one_node():
@@ -84,14 +86,12 @@ def test_a_replay_outlasts_a_short_outage(lab):
         assert len((lab.nodes["n1"].home / "tries").read_text()) > 2
 
 
-@pytest.mark.rotates
 def test_a_lasting_outage_is_not_taken_for_the_end_of_the_archive(lab):
     with outage(lab, commit(lab, 3), 1000):
         said = refusal(lab, "latest")
     assert "out of reach for a minute" in said and "archive.info" in said
 
 
-@pytest.mark.rotates
 def test_a_full_backup_says_what_will_expire(lab):
     first = lab.repository.labels()[0]
     lab.patch_config({"auto_backup": {"keep": 1}})
@@ -105,7 +105,6 @@ def test_a_full_backup_says_what_will_expire(lab):
     lab.patch_config({"auto_backup": {"keep_days": 7}})
 
 
-@pytest.mark.rotates
 def test_a_backup_waits_for_an_archiver_that_is_behind(lab, monkeypatch):
     monkeypatch.setattr("lab.PATIENCE", 300)
     switch = "SELECT pg_walfile_name(pg_create_restore_point('test')), pg_switch_wal()"
@@ -118,7 +117,6 @@ def test_a_backup_waits_for_an_archiver_that_is_behind(lab, monkeypatch):
     assert done.returncode == 0, done
 
 
-@pytest.mark.rotates
 def test_a_backup_by_hand_gives_up_on_an_archiver_that_only_reports_success(lab, monkeypatch):
     monkeypatch.setattr("lab.PATIENCE", 300)
     lab.patch_config({"pause": True})  # So the daemon makes no backup for the gap meanwhile.
@@ -129,7 +127,6 @@ def test_a_backup_by_hand_gives_up_on_an_archiver_that_only_reports_success(lab,
     lab.patch_config({"pause": None})
 
 
-@pytest.mark.rotates
 def test_a_backup_by_hand_gives_up_on_an_archiver_that_hangs(lab, monkeypatch):
     monkeypatch.setattr("lab.PATIENCE", 300)
     hang = lab.nodes["n1"].home / "hang"

@@ -15,10 +15,12 @@ from damage_helpers import back_up_fully, fulls, hurried
 from lab import ROOT, Lab
 from windows import commit, look, promise, restore, wait_for_calm, wait_for_windows, warnings
 
+pytestmark = pytest.mark.rotates
+
 VERSIONS = [
     pytest.param(None, id="installed"),
-    pytest.param("pgbackrest-13", id="debian-13", marks=pytest.mark.rotates),
-    pytest.param("pgbackrest", id="newest", marks=pytest.mark.rotates),
+    pytest.param("pgbackrest-13", id="debian-13", marks=pytest.mark.rotates("debian-13")),
+    pytest.param("pgbackrest", id="newest", marks=pytest.mark.rotates("newest")),
 ]
 
 
@@ -67,7 +69,6 @@ def test_an_option_of_which_pgbackrest_only_warns_spoils_no_call(lab):
     assert not warnings(lab)
 
 
-@pytest.mark.rotates
 def test_full_backups_by_hand_keep_the_reach_and_an_expiry_is_an_event(lab):
     [first], [window] = fulls(lab), wait_for_windows(lab, 1)
     log = lab.nodes["n1"].home / "demo-expire.log"
@@ -84,7 +85,6 @@ def test_full_backups_by_hand_keep_the_reach_and_an_expiry_is_an_event(lab):
     assert f"{first} has expired" in lab.ctl("why", "--all").stdout
 
 
-@pytest.mark.rotates
 def test_a_full_backup_is_made_although_cron_has_served_its_slot(lab):
     lab.patch_config({"pause": True})
     wait_for_calm(lab)
@@ -108,7 +108,6 @@ def test_verify_names_a_backup_whose_folder_is_gone(lab):
     assert done.returncode == 1 and oldest in done.stdout, done.stdout + done.stderr
 
 
-@pytest.mark.rotates
 def test_a_stanza_without_archive_info_names_a_way_on_that_works(lab):
     for file in lab.repository.path.glob("archive/demo/archive.info*"):
         file.unlink()

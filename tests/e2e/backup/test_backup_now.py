@@ -9,6 +9,8 @@ from lab import Lab
 from restore_exact_helpers import await_backup, copy_of
 from windows import promise, wait_for_calm, wait_for_warning
 
+pytestmark = pytest.mark.rotates
+
 
 def test_another_backup_that_has_the_lock_is_named_as_the_cause():
     with Lab(("n1",)) as lab:
@@ -29,7 +31,6 @@ def test_another_backup_that_has_the_lock_is_named_as_the_cause():
         assert "already working on this stanza" in said and "primary stopped" not in said
 
 
-@pytest.mark.rotates
 def test_a_damaged_full_backup_gets_no_differential_one():
     with Lab(("n1",)) as lab:
         lab.recover()
@@ -50,7 +51,6 @@ def test_a_damaged_full_backup_gets_no_differential_one():
         assert f"{last} is damaged, so an older" in copy_of(lab, "latest", query="SELECT 1")[0]
 
 
-@pytest.mark.rotates
 def test_it_ends_the_warning_of_an_annotate_that_has_failed():
     with Lab(("n1",)) as lab:
         program, broken = lab.dir / "programs/pgbackrest", lab.dir / "broken"

@@ -13,6 +13,8 @@ from lab import own_by_postgres
 from windows import (
     commit, look, promise, restore, wait_for_calm, wait_for_warning, wait_for_windows, warnings)
 
+pytestmark = pytest.mark.rotates
+
 
 def annotate(lab, label, annotation):
     lab.repository.run(
@@ -69,7 +71,6 @@ def test_a_file_that_root_has_left_is_named(lab):
     wait_for_calm(lab)
 
 
-@pytest.mark.rotates
 def test_backup_now_names_a_share_that_is_closed(lab):
     def refusal():
         """The daemon may hold pgBackRest's lock for a moment."""
@@ -86,7 +87,6 @@ def test_backup_now_names_a_share_that_is_closed(lab):
     wait_for_calm(lab)
 
 
-@pytest.mark.rotates
 def test_the_stanza_of_a_copy_is_refused_by_commands_and_named_by_the_daemon(lab):
     [first] = lab.repository.backups()
     lab.patch_config({"pause": True})
@@ -102,7 +102,6 @@ def test_the_stanza_of_a_copy_is_refused_by_commands_and_named_by_the_daemon(lab
     wait_for_calm(lab)
 
 
-@pytest.mark.rotates
 def test_a_cut_file_is_found_told_and_repaired(lab):
     heard = lab.nodes["n1"].home / "heard"
     lab.nodes["n1"].change_settings({"on_event": f"cat >>{heard}", "on_event_delay": 1})
@@ -125,7 +124,6 @@ def test_a_cut_file_is_found_told_and_repaired(lab):
     wait_for_calm(lab)
 
 
-@pytest.mark.rotates
 def test_a_removed_segment_ends_the_window_and_repairs_come_a_day_apart(lab):
     before = fulls(lab)
     segments = [commit(lab, number) for number in range(1, 6)]
@@ -145,7 +143,6 @@ def test_a_removed_segment_ends_the_window_and_repairs_come_a_day_apart(lab):
     assert wait_for_windows(lab, 2)[0] == old
 
 
-@pytest.mark.rotates
 def test_a_new_tablespace_makes_a_backup_due_and_shows_as_a_gap(lab):
     before, place = lab.repository.labels(), lab.nodes["n1"].home / "space"
     count = len(promise(lab)["windows"])
@@ -160,7 +157,6 @@ def test_a_new_tablespace_makes_a_backup_due_and_shows_as_a_gap(lab):
     lab.sql(None, "DROP TABLESPACE space")
 
 
-@pytest.mark.rotates
 def test_the_last_sound_backup_outlives_a_damaged_page_and_a_full_volume(lab):
     lab.sql(None, "CREATE TABLE cold WITH (autovacuum_enabled = off) AS SELECT 42 AS n")
     [(file,)] = lab.sql(None, "SELECT pg_relation_filepath('cold')")
@@ -190,7 +186,6 @@ def test_the_last_sound_backup_outlives_a_damaged_page_and_a_full_volume(lab):
     assert restore(lab, old["to"], "TABLE cold") == "42"
 
 
-@pytest.mark.rotates
 def test_a_sound_backup_lets_the_kept_one_expire_unless_expiry_is_off(lab):
     lab.sql(None, "DROP TABLE cold")
     with kept(lab.nodes["n1"].dir / "pgbackrest.conf") as file:
@@ -204,7 +199,6 @@ def test_a_sound_backup_lets_the_kept_one_expire_unless_expiry_is_off(lab):
     wait_for_calm(lab)
 
 
-@pytest.mark.rotates
 def test_a_pgbackrest_without_annotations_still_makes_backups(lab):
     old = 'case "$*" in version) exec echo pgBackRest 2.39 ;; *annotat* | *verify) exit 31 ;; esac'
     program, older = lab.dir / "programs/pgbackrest", lab.dir / "programs/older"

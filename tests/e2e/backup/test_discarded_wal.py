@@ -1,7 +1,11 @@
 """An archive_command that only reports success, on a shipped node with backups."""
 
+import pytest
+
 from lab import Lab
 from windows import promise, wait_for_warning, wait_for_windows
+
+pytestmark = pytest.mark.rotates
 
 
 def test_wal_that_is_called_archived_and_is_missing_ends_the_window():

@@ -9,6 +9,8 @@ from lab import POSTGRES_PROGRAMS
 from repository import AS_POSTGRES, skip_unless_it_knows_postgresql
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 SETUP = ("pgbatonctl", "setup", f"n1={net.SUBNET}1", "--backup")
 ENABLE = ("pgbatonctl", "backup", "enable")
 

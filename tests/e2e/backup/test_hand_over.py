@@ -12,6 +12,8 @@ from lab import PASSWORD
 from repository import archive_a_segment, own_major
 from switchover import switch_over
 
+pytestmark = pytest.mark.rotates
+
 DCS = release.DCS
 
 PAUSES = "the archiver pauses for the shutdown"
@@ -103,7 +105,6 @@ def test_a_switchover_and_a_restart_end_while_the_last_segment_is_held_back(lab)
     assert_a_restore_has_every_row(lab)
 
 
-@pytest.mark.rotates
 def test_a_successor_keeps_the_last_segment_while_it_cannot_archive(lab):
     segment = write(lab)
     with held_back(lab, file="down"):
@@ -117,7 +118,6 @@ def test_a_successor_keeps_the_last_segment_while_it_cannot_archive(lab):
     assert lab.repository.has(segment)
 
 
-@pytest.mark.rotates
 def test_all_nodes_stop_in_turn_and_the_archive_has_every_commit(lab):
     segments, running = [], set(lab.nodes)
     while running:
@@ -133,7 +133,6 @@ def test_all_nodes_stop_in_turn_and_the_archive_has_every_commit(lab):
 
 
 @needs_15
-@pytest.mark.rotates
 def test_a_daemon_archives_its_last_wal_itself_if_nobody_takes_over(lab):
     old, others, segment = lab.primary(), lab.replicas(), write(lab)
     for name in others:
@@ -147,7 +146,6 @@ def test_a_daemon_archives_its_last_wal_itself_if_nobody_takes_over(lab):
     assert lab.repository.has(segment)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("event", ["the daemon dies", "the candidate is lost"])
 def test_a_pause_ends_if_no_stop_follows(lab, event):
     old, candidate, segment = lab.primary(), lab.replicas()[0], write(lab)
@@ -172,7 +170,6 @@ def test_a_pause_ends_if_no_stop_follows(lab, event):
     archive_a_segment(lab, lab.repository)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("source", ["settings", "settings with the key", "ALTER SYSTEM"])
 def test_a_command_of_the_user_pauses_only_with_the_key(lab, source):
     old = lab.primary()
@@ -195,7 +192,6 @@ def test_a_command_of_the_user_pauses_only_with_the_key(lab, source):
     assert (PAUSES in said(lab, old)) == (source == "settings with the key")
 
 
-@pytest.mark.rotates
 def test_there_is_no_pause_during_a_backup(lab):
     with contextlib.closing(lab.connect(None)) as session:
         session.cursor().execute("SET application_name = 'pgBackRest [backup]'")
@@ -203,7 +199,6 @@ def test_there_is_no_pause_during_a_backup(lab):
     assert PAUSES not in said(lab, old)
 
 
-@pytest.mark.rotates
 def test_the_question_warns_of_a_running_backup(lab):
     primary, replica = lab.primary(), lab.replicas()[0]
     switchover = ("switchover", "--leader", primary, "--candidate", replica)
@@ -221,7 +216,6 @@ def test_the_question_warns_of_a_running_backup(lab):
     lab.wait_for(lambda: not warns(*switchover), "the end of the backup")
 
 
-@pytest.mark.rotates
 def test_a_successor_of_the_last_release_archives_the_rest(lab):
     older = lab.replicas()[0]
     lab.nodes[older].command = (str(release.NEWEST.programs() / "pgbaton"),)
@@ -237,7 +231,6 @@ def test_a_successor_of_the_last_release_archives_the_rest(lab):
     assert_a_restore_has_every_row(lab)
 
 
-@pytest.mark.rotates
 def test_a_last_segment_that_the_archive_refuses_is_a_gap_and_stops_no_archiver(lab):
     segment, node = write(lab), lab.nodes[lab.primary()]
     other = node.home / segment  # It lacks the end.

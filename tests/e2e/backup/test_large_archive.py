@@ -9,6 +9,8 @@ import repository as repositories
 import shipped
 from empty_machine import empty_machines
 
+pytestmark = pytest.mark.rotates
+
 SEGMENTS = 20 * large_archive.PER_FOLDER + 5
 CHECK = ("pgbatonctl", "restore", "--check", "--stanza", "ha", "--repository", shipped.BACKUP,
          "--into", "/var/lib/postgresql/copy", "--to")
@@ -59,7 +61,6 @@ def test_a_folder_that_is_gone_is_a_gap(machine):
     assert status == 1 and "a gap that starts" in said, said
 
 
-@pytest.mark.rotates
 def test_a_listing_that_flows_has_no_limit(machine):
     (machine.root / SLOW).touch()
     process = machine.popen(*CHECK, "latest")

@@ -13,6 +13,8 @@ from restore_exact_helpers import await_backup, copy_of, start_story
 from restore_helpers import write
 from windows import promise, warnings
 
+pytestmark = pytest.mark.rotates
+
 
 @pytest.fixture(name="lab", scope="module")
 def node_with_a_damaged_page_in_each_backup():

@@ -16,9 +16,11 @@ from lab import POSTGRES_PROGRAMS, ROOT, Lab
 from repository import AS_POSTGRES, Repository
 from windows import commit, look, promise, wait_for_calm, warnings
 
+pytestmark = pytest.mark.rotates
+
 VERSIONS = [
     pytest.param(None, id="installed"),
-    pytest.param("pgbackrest", id="newest", marks=pytest.mark.rotates),
+    pytest.param("pgbackrest", id="newest", marks=pytest.mark.rotates("newest")),
 ]
 DISK_MB = 500
 DCS = {"postgresql": {"parameters": {
@@ -191,7 +193,6 @@ def test_the_local_repository_gets_wal_while_the_other_is_away(lab):
     assert lab.offsite.has(first)
 
 
-@pytest.mark.rotates
 def test_restore_and_backup_test_need_only_the_second_repository(lab):
     with unmounted(lab, lab.repository):
         switch(lab)
@@ -202,7 +203,6 @@ def test_restore_and_backup_test_need_only_the_second_repository(lab):
                                     str(lab.scratch), on="n1").stdout
 
 
-@pytest.mark.rotates
 def test_with_archive_async_the_daemon_leaves_an_encrypted_directory_alone(lab):
     log = lab.nodes["n1"].log
     lab.wait_until_archived()
@@ -221,7 +221,6 @@ def test_with_archive_async_the_daemon_leaves_an_encrypted_directory_alone(lab):
         options(lab).write_text(before)
 
 
-@pytest.mark.rotates
 def test_a_repository_that_hangs_keeps_no_wal_from_the_other(lab):
     lab.wait_until_archived()
     with contextlib.closing(lab.connect("n1")) as session, hanging(lab, lab.offsite):
@@ -234,7 +233,6 @@ def test_a_repository_that_hangs_keeps_no_wal_from_the_other(lab):
     wait_for_segment(lab, lab.offsite, segments[-1])
 
 
-@pytest.mark.rotates
 def test_allow_gap_drops_only_wal_that_the_local_repository_has(lab):
     look(lab)
     wait_for_calm(lab)
@@ -253,7 +251,6 @@ def test_allow_gap_drops_only_wal_that_the_local_repository_has(lab):
     assert len(promise(lab)["windows"]) == 1 and not promise(lab)["damaged"]
 
 
-@pytest.mark.rotates
 def test_the_removal_of_the_repository_is_reported_until_it_is_retired(lab):
     wait_for_calm(lab)
     lines = options(lab).read_text().splitlines(keepends=True)

@@ -19,6 +19,8 @@ from quick_start import QuickStartLab
 from repository import archive_a_segment, least_version, own_major, skip_unless_it_knows_postgresql
 from windows import promise
 
+pytestmark = pytest.mark.rotates
+
 ODD = '[a]={"b"}, c (1)'
 COLD = f'{HOME}/cold "1"'
 
@@ -49,7 +51,6 @@ def make_old(programs, refuses):
     (programs / "pgbackrest").chmod(0o755)
 
 
-@pytest.mark.rotates
 def test_a_machine_that_is_no_node_finds_the_size_of_a_segment():
     skip_unless_it_knows_postgresql()
     with empty_machines(["n1"], starts_daemons=False) as machines:
@@ -168,7 +169,6 @@ def test_the_windows_begin_with_the_oldest_backup_that_can_be_read(lab):
     lab.wait_for(lambda: beginning() == before, "the old beginning")
 
 
-@pytest.mark.rotates
 def test_the_copy_of_a_manifest_and_then_an_older_backup_take_its_place(lab):
     newest = lab.repository.labels()[-1]
     with without(lab, newest, "backup.manifest"):
@@ -182,7 +182,6 @@ def test_the_copy_of_a_manifest_and_then_an_older_backup_take_its_place(lab):
             assert "only an older backup can be read" in said
 
 
-@pytest.mark.rotates
 def test_one_database_and_the_drops_come_to_a_machine_that_is_no_node(lab):
     spare = lab.make_empty_machine()
     psql(lab.machine, f"dbname='{ODD}'",
@@ -195,12 +194,10 @@ def test_one_database_and_the_drops_come_to_a_machine_that_is_no_node(lab):
             assert re.search(r"the restore fetches \d+ MB", said) and total(spare) == 1 + 2 + 3
 
 
-@pytest.mark.rotates
 def test_the_restore_test_passes(lab):
     assert "the restore worked" in run(lab.machine, "pgbatonctl", "backup", "test")
 
 
-@pytest.mark.rotates
 def test_the_cluster_goes_back_and_is_made_anew_from_its_backups(lab):
     restore(lab.machine, "--to", lab.lsn, "--force")
     lab.wait_for_primary()

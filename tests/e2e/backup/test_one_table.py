@@ -16,6 +16,8 @@ from quick_start import QuickStartLab
 from repository import AS_POSTGRES, archive_a_segment, skip_unless_it_knows_postgresql
 from restore_exact_helpers import damaged, now
 
+pytestmark = pytest.mark.rotates
+
 PARTITIONS = "SELECT tableoid::regclass, count(*), sum(id) FROM orders GROUP BY 1 ORDER BY 3"
 ORDERS = """
 CREATE SCHEMA past;
@@ -133,7 +135,6 @@ def test_wrong_options_are_named(node):
     assert "is ambiguous" in restore(node, "--d", status=2)
 
 
-@pytest.mark.rotates
 def test_an_unknown_database_is_named_and_leaves_nothing(spare):
     said = restore(spare, "--to", "latest", "--into", COPY, "--database", "shpo", *ELSEWHERE,
                    status=1)
@@ -149,7 +150,6 @@ def test_a_machine_that_is_no_node_reads_each_segment_once(lab, spare):
     assert [calls(spare).count(name) for name in names[:-1]] == [1] * 7
 
 
-@pytest.mark.rotates
 def test_a_replay_goes_on_if_each_batch_fails(lab, spare):
     write_segments(lab, 8)
     watch_calls(spare, "exit 48")
@@ -158,7 +158,6 @@ def test_a_replay_goes_on_if_each_batch_fails(lab, spare):
     assert f"--lock-path={COPY}/pg_wal/" in calls(spare)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("words", [("--to", "latest", "--into", COPY),
                                    ("--list-drops", "--since", "2020-01-01 00:00+00")])
 def test_ctrl_c_ends_a_batch_that_hangs_and_leaves_nothing(lab, spare, words):
@@ -175,7 +174,6 @@ def test_ctrl_c_ends_a_batch_that_hangs_and_leaves_nothing(lab, spare, words):
         assert_no_scratch_is_left(spare)
 
 
-@pytest.mark.rotates
 def test_the_list_skips_early_wal_and_crosses_a_switchover(lab, node, spare):
     psql(node, "other", "TRUNCATE leaf")
     early = write_segments(lab, 24)
@@ -196,7 +194,6 @@ def test_the_list_skips_early_wal_and_crosses_a_switchover(lab, node, spare):
         assert has_all_marks(lab, spare) and "one file at a time" not in said
 
 
-@pytest.mark.rotates
 def test_wal_that_waits_for_the_archive_fails_the_list_and_is_no_damage(lab, node):
     since = now(lab)
     write_segments(lab, 1)
@@ -209,7 +206,6 @@ def test_wal_that_waits_for_the_archive_fails_the_list_and_is_no_damage(lab, nod
     assert "WAL is not archived yet" in said and "damage" not in said
 
 
-@pytest.mark.rotates
 def test_a_gap_fails_the_list_and_hides_no_later_drop(lab, spare):
     since = now(lab)
     lost = write_segments(lab, 3)[1]
@@ -226,7 +222,6 @@ def test_a_gap_fails_the_list_and_hides_no_later_drop(lab, spare):
         assert f"{lost} is missing or damaged" in said and len(drops(said)) == 1
 
 
-@pytest.mark.rotates
 def test_a_younger_database_takes_all_and_a_dropped_one_comes_back(lab, node):
     rows = psql(node, "shop", PARTITIONS)
     former = psql(node, "other", PARTITIONS)
@@ -244,7 +239,6 @@ def test_a_younger_database_takes_all_and_a_dropped_one_comes_back(lab, node):
         assert ask_copy(node, "other", PARTITIONS) == former
 
 
-@pytest.mark.rotates
 def test_a_database_that_was_dropped_during_the_backup_spoils_no_restore(lab, node, spare):
     """Such a backup lists the database, and lacks the files that were removed before their turn."""
     lab.sql(None, "CREATE DATABASE nightly")
@@ -262,7 +256,6 @@ def test_a_database_that_was_dropped_during_the_backup_spoils_no_restore(lab, no
         assert ask_copy(node, "nightly", PARTITIONS) == psql(node, "shop", PARTITIONS)
 
 
-@pytest.mark.rotates
 def test_a_machine_that_is_no_node_stops_before_a_new_tablespace(lab, spare):
     for machine in (spare, *(each.machine for each in lab.nodes.values())):
         run(machine, *AS_POSTGRES, "mkdir", f"{HOME}/far")

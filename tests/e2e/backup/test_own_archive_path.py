@@ -11,6 +11,8 @@ from host import OWN_MAJOR
 from lab import Lab
 from one_server import DATA, ETC, begin, finish, refuse, sql, succeed
 
+pytestmark = pytest.mark.rotates
+
 PUSH = "pgbackrest --stanza=demo archive-push %p"
 
 
@@ -63,7 +65,6 @@ def test_a_replica_names_the_path_and_archives_after_the_remedy():
         repositories.archive_a_segment(lab, lab.repository)
 
 
-@pytest.mark.rotates
 def test_join_and_backup_enable_name_the_path_of_a_converted_server():
     """Debian's cluster is in the way on n2 and n4, so they get another data directory."""
     def set_line(machine, line):

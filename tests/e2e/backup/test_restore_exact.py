@@ -14,6 +14,8 @@ from restore_helpers import (
     AS_POSTGRES, PATIENCE, ask_copy, await_archive, await_story, begin, make_dir, refused,
     remove_copy, restore, story, write)
 
+pytestmark = pytest.mark.rotates
+
 
 def as_postgres(*command):
     done = subprocess.run([*AS_POSTGRES, *command], cwd="/", capture_output=True, text=True,
@@ -65,7 +67,6 @@ class TestOneNode:
         said = restore(lab, "n1", "--done", "--force")
         assert re.search(r'Removed ".*before-restore-\d+".*: [1-9]\d* MB', said)
 
-    @pytest.mark.rotates
     def test_a_database_that_was_invalid_before_is_only_named(self, lab):
         """The DROP waits for a lock on its row, just after it has marked the database."""
         lab.sql("n1", "CREATE DATABASE half")
@@ -82,7 +83,6 @@ class TestOneNode:
         assert '"half" was already invalid' in said
         assert rows == story(lab, "n1")
 
-    @pytest.mark.rotates
     def test_the_target_may_be_an_lsn_or_the_latest(self, lab):
         write(lab, 3)
         rows, lsn = story(lab, "n1"), lab.sql("n1", "SELECT pg_current_wal_lsn()")[0][0]
@@ -91,7 +91,6 @@ class TestOneNode:
         assert copy_of(lab, lsn)[1] == rows
         assert "has no backup" in refusal(lab, "0/1")
 
-    @pytest.mark.rotates
     def test_a_machine_that_is_no_node_makes_a_copy(self, lab):
         write(lab, 5)
         await_archive(lab)
@@ -111,7 +110,6 @@ class TestOneNode:
         assert lab.repository.labels()[0] in listed
         assert list(map(int, rows)) == story(lab, "n1")
 
-    @pytest.mark.rotates
     def test_a_damaged_differential_gives_way_to_an_older_backup(self, lab):
         write(lab, 6)
         lab.wait_for(lambda: lab.ctl("backup", "now", on="n1", check=False).returncode == 0,
@@ -152,7 +150,6 @@ class TestOneNode:
         assert copy_of(lab, moment, query=links)[1] == [0, 10]
         assert lab.sql("n1", "TABLE distant") == [(1,)]
 
-    @pytest.mark.rotates
     def test_the_cluster_goes_back_to_before_a_new_tablespace_and_returns(self, lab):
         lab.wait_for(lambda: lab.ctl("backup", "now", on="n1", check=False).returncode == 0,
                      "a backup beside those of the daemon")
@@ -166,7 +163,6 @@ class TestOneNode:
         assert lab.sql(None, "TABLE young") == [(1,)]
 
 
-@pytest.mark.rotates
 class TestThreeNodes:
     @pytest.fixture(name="lab", scope="class")
     def three_nodes(self):
@@ -224,7 +220,6 @@ class TestThreeNodes:
         assert copy_of(lab, last, name=name)[1] == [*rows, 4, 5]
 
 
-@pytest.mark.rotates
 def test_a_timeline_whose_number_a_copy_has_used_first_is_not_restored():
     with Lab(dcs={"ttl": 10}) as lab:
         start_story(lab)

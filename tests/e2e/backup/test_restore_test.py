@@ -15,6 +15,8 @@ from lab import BUILD, PATIENCE, Lab, clean_environment, own_by_postgres
 from repository import AS_POSTGRES, archive_a_segment
 from windows import promise
 
+pytestmark = pytest.mark.rotates
+
 COPY = "pgbaton-backup-test"
 VOLUME_MIB = 1200  # Each node has a volume of its own, so the room of this machine decides nothing.
 SLEEP = "SELECT pg_sleep(600)"
@@ -176,7 +178,6 @@ def test_one_replica_restores_the_last_commit_and_each_view_shows_it(lab):
     assert seconds == tested["duration_ms"] / 1000 > 0
 
 
-@pytest.mark.rotates
 def test_a_week_in_which_the_timer_is_refused_is_a_warning_that_names_another_machine(lab):
     def let_days_pass(days):
         file = lab.tester.raft / "backup-test.json"
@@ -209,7 +210,6 @@ def test_a_week_in_which_the_timer_is_refused_is_a_warning_that_names_another_ma
     wait_for_findings(lab)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("pattern", [
     "archive/*/*/*/{lab.segment}-*", "archive/*/*/*/{lab.last_segment}-*", "backup/*/*F/bundle/*"])
 def test_a_file_that_is_cut_short_fails(lab, pattern):
@@ -217,7 +217,6 @@ def test_a_file_that_is_cut_short_fails(lab, pattern):
         assert "test failed, because the restore does not work" in rehearse(lab)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("sql, database, error", [
     ("SELECT true; SELECT false AS fine; SELECT true", "postgres", 'statement 2: "fine" is false'),
     ("VALUES (1), (NULL)", "postgres", "is NULL in row 2"),
@@ -235,7 +234,6 @@ def test_a_check_that_does_not_hold_fails(lab, sql, database, error):
     assert error not in lab.ctl("check", check=False).stdout
 
 
-@pytest.mark.rotates
 def test_a_large_result_takes_no_memory(lab):
     """The last statement reads the peak of the process that has got the 800 MB."""
     sql = f"""SELECT true; SELECT repeat('x', 100000) FROM generate_series(1, 8000);
@@ -246,7 +244,6 @@ def test_a_large_result_takes_no_memory(lab):
     rehearse(lab, *checks(lab, sql), status=0)
 
 
-@pytest.mark.rotates
 def test_it_runs_alone_at_a_low_priority_and_gives_up_before_the_disk_is_full(lab):
     with in_its_checks(lab) as process:
         pid = (lab.tester.home / COPY / "data/postmaster.pid").read_text().split()[0]
@@ -260,7 +257,6 @@ def test_it_runs_alone_at_a_low_priority_and_gives_up_before_the_disk_is_full(la
             assert "no result, because there is not enough disk space" in finish(lab, process, 1)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("command", ["restore", "archive-get"])
 def test_a_stop_ends_it_while_the_repository_hangs(lab, command):
     def hangs():
@@ -276,7 +272,6 @@ def test_a_stop_ends_it_while_the_repository_hangs(lab, command):
     (lab.tester.home / "hang").unlink()
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("words", [("--clean",), ()])
 def test_what_a_killed_test_has_left_elsewhere_is_removed(lab, words):
     other = lab.tester.home / "it's elsewhere"
@@ -290,7 +285,6 @@ def test_what_a_killed_test_has_left_elsewhere_is_removed(lab, words):
     other.rmdir()
 
 
-@pytest.mark.rotates
 def test_a_machine_that_is_no_node_needs_only_to_read_the_repository(lab):
     home, view = lab.dir / "home", lab.dir / "read-only"
     home.mkdir()
@@ -307,7 +301,6 @@ def test_a_machine_that_is_no_node_needs_only_to_read_the_repository(lab):
     assert sorted(os.listdir(home)) == ["backup-test.lock", "pgbatonctl"]
 
 
-@pytest.mark.rotates
 def test_a_repository_that_has_become_empty_fails(lab):
     net.mount_memory(lab.repository.path, 1)
     try:
@@ -316,7 +309,6 @@ def test_a_repository_that_has_become_empty_fails(lab):
         net.run("umount", "--lazy", str(lab.repository.path))
 
 
-@pytest.mark.rotates
 def test_a_damaged_result_is_named_and_replaced(lab):
     (lab.tester.raft / "backup-test.json").write_text('{"place": []}')
     wait_for_findings(lab, unreadable="note")
@@ -324,7 +316,6 @@ def test_a_damaged_result_is_named_and_replaced(lab):
     wait_for_findings(lab, refused="note")
 
 
-@pytest.mark.rotates
 def test_it_borrows_no_history_from_the_node(lab):
     lab.patch_config({"pause": False})
     old = lab.primary()
@@ -338,7 +329,6 @@ def test_it_borrows_no_history_from_the_node(lab):
     assert "follows timeline 2" in rehearse(lab, status=0)
 
 
-@pytest.mark.rotates
 def test_a_tablespace_stays_in_the_copy_and_check_names_its_mount_point(lab):
     primary = lab.primary()
     for name in lab.replicas():  # They would replay into the same directory.
@@ -359,7 +349,6 @@ def test_a_tablespace_stays_in_the_copy_and_check_names_its_mount_point(lab):
     assert "which is a mount point" in lab.ctl("check", on=primary, check=False).stdout
 
 
-@pytest.mark.rotates
 def test_an_older_backup_does_not_hide_a_damaged_one(lab):
     words = ("backup", "now", "--full")
     lab.wait_for(lambda: not lab.ctl(*words, on=lab.primary(), check=False).returncode, "a backup")

@@ -7,6 +7,8 @@ from lab import Lab
 from repository import archive_a_segment
 from switchover import switch_over
 
+pytestmark = pytest.mark.rotates
+
 DISK_MB = 600
 DCS = {"ttl": 10, "auto_backup": {"allow_gap": False}, "postgresql": {"parameters": {
     "max_wal_size": "64MB", "min_wal_size": "32MB", "wal_keep_size": "96MB"}}}
@@ -76,7 +78,6 @@ def test_a_power_cut_of_the_primary_leaves_no_gap(lab):
                    for node in lab.nodes.values())
 
 
-@pytest.mark.rotates
 def test_a_replica_drops_it_in_time_and_the_gap_is_no_damage_after_a_change(lab):
     lab.patch_config({"auto_backup": {"allow_gap": True}})
     old, backups = lab.primary(), lab.repository.labels()

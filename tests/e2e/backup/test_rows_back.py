@@ -18,6 +18,8 @@ from quick_start import QuickStartLab
 from repository import skip_unless_it_knows_postgresql
 from restore_exact_helpers import now
 
+pytestmark = pytest.mark.rotates
+
 SECTION = manual.section("restore", "Get a table back from a copy")
 ORDERS = """
 DROP TABLE IF EXISTS orders, orders_conflicts;
@@ -186,7 +188,6 @@ def test_a_mistake_on_a_busy_database_is_undone_with_one_restore(lab, node, mist
         assert re.search(r"^INSERT 0 \d{4}$", said, re.M), said
 
 
-@pytest.mark.rotates
 def test_a_sequence_that_was_restarted_goes_past_the_old_keys(lab, node):
     psql(node, "shop", ORDERS)
     since = now(lab)
@@ -288,7 +289,6 @@ def test_the_counts_are_those_of_commits_with_partitions_and_savepoints(lab, nod
     assert "earlier deletes and updates may be missing" in list_changes(node, table, since)
 
 
-@pytest.mark.rotates
 def test_a_prepared_transaction_counts_at_its_commit(lab, node):
     lab.ctl("edit-config", "--pg", "max_prepared_transactions=2", "--force")
     pending = "SELECT pending_restart FROM pg_settings WHERE name = 'max_prepared_transactions'"
@@ -331,7 +331,6 @@ def test_a_wrong_table_is_named_before_any_wal_is_read(node):
     assert "--list-drops and --since together" in restore(node, "--list-drops", status=1)
 
 
-@pytest.mark.rotates
 def test_a_machine_that_is_no_node_lists_drops_without_names(lab, node):
     since = now(lab)
     psql(node, "shop", "TRUNCATE import")
@@ -384,7 +383,6 @@ def write_without_images(lab, node):
     set_images("on")
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("cause", [break_a_hash_index, write_without_images])
 def test_a_copy_of_one_database_begins_again_if_replay_needs_the_others(lab, node, cause):
     cause(lab, node)

@@ -10,6 +10,8 @@ from quick_start import QuickStartLab
 from repository import AS_POSTGRES, skip_unless_it_knows_postgresql, version
 from s3 import S3
 
+pytestmark = pytest.mark.rotates
+
 OF_THE_FILE = ("--backup", "pgbackrest.conf")
 COPY = "/var/lib/postgresql/copy"
 
@@ -96,7 +98,6 @@ def test_a_restore_across_a_failover_has_the_rows_of_its_moment(lab):
     assert "to the end of the archive" in said and "After a gap" not in said
 
 
-@pytest.mark.rotates
 def test_a_dba_uses_pgbackrest_directly_even_while_the_cluster_is_down(lab):
     name = lab.wait_for_primary()
     machine = lab.node(name).machine

@@ -12,6 +12,8 @@ from lab import PATIENCE, own_by_postgres
 from repository import Repository, skip_unless_it_knows_postgresql
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 NODES = [f"n{i}={net.SUBNET}{i}" for i in (1, 2, 3)]
 CODE = ("--code-file", "/run/code")
 JOIN = ("pgbatonctl", "join", f"{net.SUBNET}1", *CODE)

@@ -14,6 +14,8 @@ import net
 import pooler
 from lab import PASSWORD, PATIENCE, READ_PORT, USER, WRITE_PORT, dsn, own_by_postgres
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 
 # A busy machine must not decide how a suspension ends.
@@ -160,7 +162,6 @@ def test_a_large_copy_may_wait_for_a_lock(lab, kernel, aside):
             one.result(PATIENCE)
 
 
-@pytest.mark.rotates
 def test_libpq_and_pgbouncer_notice_a_lost_node(lab, kernel, aside):
     old = lab.primary()
     with pgbouncer(lab):
@@ -174,7 +175,6 @@ def test_libpq_and_pgbouncer_notice_a_lost_node(lab, kernel, aside):
     assert lab.sql(DIRECT, WHERE) == [(lab.nodes[lab.wait_for_another_primary(old)].address,)]
 
 
-@pytest.mark.rotates
 def test_jdbc_notices_a_lost_node_and_finds_the_next_primary(lab, kernel, aside):
     assert JDBC_DRIVER.exists(), "install the packages of packages/jdbc.txt, as `make e2e` does"
     command = ["java", "-cp", str(JDBC_DRIVER), str(pathlib.Path(__file__).with_name("Ask.java")),
@@ -202,7 +202,6 @@ def test_jdbc_notices_a_lost_node_and_finds_the_next_primary(lab, kernel, aside)
         assert [send(program, WHERE).result(PATIENCE) for program in programs] == [new, new]
 
 
-@pytest.mark.rotates
 def test_haproxy_gives_up_a_lost_primary_without_a_successor(lab, aside):
     with lab.haproxy():
         call = aside(ask, lab.connect(proxied(lab)), "SELECT pg_sleep(999)")
@@ -211,7 +210,6 @@ def test_haproxy_gives_up_a_lost_primary_without_a_successor(lab, aside):
         assert_broken(call)
 
 
-@pytest.mark.rotates
 def test_with_a_retry_timeout_of_0_no_client_waits_at_an_isolated_primary(lab, aside):
     lab.patch_config({"retry_timeout": 0})
     old = lab.primary()

@@ -11,6 +11,8 @@ import manual
 from lab import PATIENCE, POSTGRES_PROGRAMS, ROOT, BareLab, clean_environment, dsn, own_by_postgres
 from release import RELEASES, install
 
+pytestmark = pytest.mark.rotates
+
 FUNCTION = "pg_logical_emit_message"
 FORMS = f"FUNCTION {FUNCTION}(boolean, text, text), {FUNCTION}(boolean, text, bytea)"
 RIGHTS = f"SELECT proacl::text FROM pg_proc WHERE proname = '{FUNCTION}' ORDER BY oid"
@@ -93,7 +95,6 @@ def test_a_new_cluster_has_the_catalogue_of_postgresql(server_port):
         assert not re.search("WARNING.*message", lab.node("n1").log.read_text())
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("release", RELEASES, ids=str)
 def test_the_manual_undoes_what_a_release_did_to_the_catalogue(release, server_port):
     with release.lab(names=("n1",)) as lab:

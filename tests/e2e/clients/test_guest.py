@@ -11,6 +11,8 @@ import pytest
 from lab import POSTGRES_PROGRAMS, BareLab, own_by_postgres
 from release import Release, install
 
+pytestmark = pytest.mark.rotates
+
 PLACEHOLDER = "__patroni_strict_sync_replica_placeholder__"
 SLOT = "SELECT slot_name FROM pg_replication_slots WHERE confirmed_flush_lsn IS NOT NULL"
 
@@ -138,7 +140,6 @@ def lost_reports(node):
             for path in node.home.glob("data.lost/*/report")]
 
 
-@pytest.mark.rotates
 def test_strict_mode_without_a_replica_has_patronis_name_even_after_a_release():
     def wait_for_names(names):
         query = "SHOW synchronous_standby_names"

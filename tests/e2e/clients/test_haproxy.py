@@ -16,6 +16,8 @@ from haproxy_helpers import CLOCK, SHIPPED, servers
 from lab import PATIENCE, READ_PORT, STATS_PORT, WRITE_PORT, dsn, open_to_the_network
 from release import Release
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 SHIFT = 100  # Of the ports of a second HAProxy.
 
@@ -65,7 +67,6 @@ def test_a_second_haproxy_ends_no_session_even_if_it_hangs(lab):
         assert_alive(lab, 0.5, ours)
 
 
-@pytest.mark.rotates
 def test_it_shares_a_machine_with_the_file_that_asked_port_7001_for_a_verdict(lab):
     theirs = for_another_cluster(Release("fcc3b0b5").source() / "conf/haproxy.cfg")
     with haproxy(lab, theirs, SHIFT) as (_, old), haproxy(lab, SHIPPED.read_text()) as (_, new):
@@ -88,7 +89,6 @@ def test_keepalives_begin_soon_and_outlast_an_outage_of_30_seconds(lab):
             "a keepalive that is due in less than a minute")
 
 
-@pytest.mark.rotates
 def test_a_process_from_before_a_reload_outlives_an_outage_and_gives_up_a_lost_node(lab):
     sleepers = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
     primary = lab.primary()

@@ -21,6 +21,8 @@ from lab import PASSWORD, PATIENCE, USER, WRITE_PORT, dsn, own_by_postgres
 from quick_start import QuickStartLab
 from switchover import switch_over
 
+pytestmark = pytest.mark.rotates
+
 WRITE = "SELECT pg_current_xact_id()"
 
 
@@ -176,7 +178,7 @@ def pgbouncer_of_a_client(lab, server):
 
 @pytest.mark.parametrize("server", [
     pytest.param(f"host=127.0.0.1 port={WRITE_PORT}", id="HAProxy"),
-    pytest.param(f"host={shipped.VIP} port=5432", id="VIP", marks=pytest.mark.rotates)])
+    pytest.param(f"host={shipped.VIP} port=5432", id="VIP")])
 def test_on_patch_day_only_open_transactions_fail_at_the_pgbouncer_of_a_client(lab, server):
     """Each promotion takes 3 s. New transactions and logins come all through that time."""
 

@@ -22,6 +22,8 @@ from router import run
 from shipped import VIP
 from switchover import switch_over
 
+pytestmark = pytest.mark.rotates
+
 LOGINS = 1000
 JOINED = 7  # Seconds. Without a crowd, a replica that does not stream is left out after 5.
 

@@ -12,6 +12,8 @@ import shipped
 from lab import (BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, USER, BareLab, clean_environment, dsn,
                  own_by_postgres)
 
+pytestmark = pytest.mark.rotates
+
 # Gives a new data directory a system identifier from after January 2038.
 POSTDATE = """
 import pathlib, struct, sys
@@ -194,7 +196,6 @@ exec {programs}/postgres "$@"
 """
 
 
-@pytest.mark.rotates
 def test_a_library_may_be_one_for_sessions_only():
     cases = {"auto_explain": 200, "plpgsql,auto_explain": 200, "auto_explain,missing": 400}
     with BareLab(names=("n1",)) as lab:
@@ -214,7 +215,6 @@ def is_streaming(lab, name):
     return lab.try_sql(dsn(lab.node(name).address), query) == [("streaming",)]
 
 
-@pytest.mark.rotates
 def test_a_standby_cluster_gets_past_a_host_that_stays_silent():
     """The WAL receiver comes to it again while the primary is down."""
     with BareLab(names=("a1",), outsiders=("b1",)) as lab:
@@ -245,7 +245,6 @@ def remove(lab, name, scope, answers):
         check=False, timeout=60)
 
 
-@pytest.mark.rotates
 def test_after_remove_on_every_node_a_new_cluster_begins_with_the_data():
     right = "demo\nYes I am aware\n"
     refusals = [

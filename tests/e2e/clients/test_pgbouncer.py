@@ -9,6 +9,8 @@ import pooler
 from lab import PASSWORD, USER, WRITE_PORT, BareLab, own_by_postgres
 from switchover import switch_over
 
+pytestmark = pytest.mark.rotates
+
 # As people have it for Patroni: it is called with the action, the role and the cluster.
 CALLBACK = """#!/bin/sh
 if [ "$3" = primary ]; then

@@ -24,6 +24,8 @@ sys.path.append(str(ROOT / "tests/bench"))
 
 import pgbouncers  # noqa: E402
 
+pytestmark = pytest.mark.rotates
+
 NAMES = ["n1", "n2", "n3"]
 DATABASES = [f"app{number}" for number in range(8)]
 LOCAL_INI = "/etc/pgbouncer/pgbaton-local.ini"
@@ -212,7 +214,6 @@ def test_a_reject_that_hides_a_line_is_told_before_the_question_and_is_a_warning
     site.set_lines(old)
 
 
-@pytest.mark.rotates
 def test_a_silent_console_does_not_hold_ok_to_stop_up(site):
     succeed(site.first, f"kill -STOP $(cat /{pgbouncers.PID_FILE})")
     try:
@@ -221,7 +222,6 @@ def test_a_silent_console_does_not_hold_ok_to_stop_up(site):
         succeed(site.first, f"kill -CONT $(cat /{pgbouncers.PID_FILE})")
 
 
-@pytest.mark.rotates
 def test_eight_busy_databases_wait_and_their_sessions_live_on(site):
     """The stated worst case fills the server. Without the reserve it keeps its free places."""
     def count():
@@ -265,7 +265,6 @@ def test_eight_busy_databases_wait_and_their_sessions_live_on(site):
     load(all_wait)
 
 
-@pytest.mark.rotates
 def test_the_advice_for_small_pools_makes_them_larger(site):
     site.ctl("edit-config -p max_connections=200 --force")
     wait_for(lambda: all(row.get("Pending restart") for row in members(site.first).values()),
@@ -277,7 +276,6 @@ def test_the_advice_for_small_pools_makes_them_larger(site):
     assert "up to 6 connections to each database" in said and "pool size is only" not in said
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("closing, opening", [
     ("ALTER DATABASE app2 ALLOW_CONNECTIONS false", "ALTER DATABASE app2 ALLOW_CONNECTIONS true"),
     ("REVOKE CONNECT ON DATABASE app2 FROM PUBLIC, app2", "GRANT CONNECT ON DATABASE app2 TO app2"),
@@ -292,7 +290,6 @@ def test_a_closed_database_is_served_until_its_pool_has_ended(site, closing, ope
     wait_for(lambda: site.serves("n1", "app2"), "open database")
 
 
-@pytest.mark.rotates
 def test_a_new_password_needs_one_new_login_before_the_pool_connects_anew(site):
     old = {name: site.connect(name, "app3") for name in ("n1", "n2")}
     for session in old.values():
@@ -308,7 +305,6 @@ def test_a_new_password_needs_one_new_login_before_the_pool_connects_anew(site):
     wait_for(lambda: site.serves("n2", "app3", password="new"), "new session")
 
 
-@pytest.mark.rotates
 def test_psycopg_sends_no_deallocate_with_the_setting_of_the_manual(site):
     psycopg = pytest.importorskip("psycopg")
 
@@ -355,7 +351,6 @@ def test_a_new_member_is_told_what_it_lacks_and_gets_no_removed_partner(site):
     wait_for(lambda: "pooler_not_enabled" not in site.findings("n4"), "end of the finding")
 
 
-@pytest.mark.rotates
 def test_a_machine_that_replaces_a_member_may_do_without_pgbouncer(site):
     assert site.primary().name != "n4"
     site.machines["n4"] = site.machines["n4"].lose()

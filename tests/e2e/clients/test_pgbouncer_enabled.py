@@ -18,6 +18,8 @@ from lab import PATIENCE, POSTGRES_PORT, Lab
 from router import VIP6, add_ipv6, put_behind_router, run
 from shipped import VIP
 
+pytestmark = pytest.mark.rotates
+
 
 @pytest.fixture(name="cluster", scope="module")
 def enabled_cluster():
@@ -120,7 +122,6 @@ def test_a_login_that_came_after_the_last_report_gets_its_error_from_the_next_ho
     wait_until_all_fail(lab, {"login": login})
 
 
-@pytest.mark.rotates
 def test_a_primary_that_has_lost_its_majority_ends_the_sessions_that_pgbouncer_gave_up(lab):
     """The daemon runs on, and nobody takes the address. PgBouncer's keepalives get no answer."""
     primary = lab.wait_for_primary()

@@ -12,6 +12,8 @@ import shipped
 from lab import PASSWORD, PATIENCE, USER, Lab
 from switchover import switch_over
 
+pytestmark = pytest.mark.rotates
+
 
 @pytest.fixture(name="whole_lab", scope="module")
 def lab_with_pgbouncers():
@@ -39,7 +41,7 @@ def console(lab, name, command):
         timeout=PATIENCE)
 
 
-@pytest.mark.parametrize("size", [10, 6000, pytest.param(40000, marks=pytest.mark.rotates)])
+@pytest.mark.parametrize("size", [10, 6000, 40000])
 def test_a_statement_that_waits_in_a_switchover_does_not_run(lab, size):
     """PgBouncer's buffer has 4096 bytes."""
     old = lab.primary()

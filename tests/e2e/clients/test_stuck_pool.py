@@ -16,6 +16,8 @@ from lab import PATIENCE, BareLab
 from stuck_pool_helpers import WHERE, ask, through
 from switchover import switch_over
 
+pytestmark = pytest.mark.rotates
+
 POOL_SIZE = 2
 SLEEPERS = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
 

@@ -2,7 +2,11 @@
 
 import socket
 
+import pytest
+
 from lab import POSTGRES_PORT
+
+pytestmark = pytest.mark.rotates
 
 
 def test_a_replica_that_listens_only_for_ipv6_is_named_until_its_restart(lab):

@@ -23,6 +23,8 @@ import pytest
 from lab import POSTGRES_PORT, BareLab, Lab, dsn, now
 from router import VIP6, add_ipv6, put_behind_router, run
 
+pytestmark = pytest.mark.rotates
+
 VIP = "10.77.0.50"
 POOLER_PORT = 6432
 TCP_REPAIR = 19  # Such a socket is closed without a packet.
@@ -234,7 +236,6 @@ def test_after_a_cut_link_a_daemon_that_was_restarted_ends_the_sessions(lab: Lab
         assert_all_fail(lab, ways)
 
 
-@pytest.mark.rotates
 def test_a_switchover_ends_the_old_sessions_and_none_of_the_new_ones(lab: Lab) -> None:
     with waiting(lab, plain=("client", VIP)) as ways:
         wait_until_reported(lab, EACH)
@@ -249,7 +250,6 @@ def test_a_switchover_ends_the_old_sessions_and_none_of_the_new_ones(lab: Lab) -
     assert "vip: probing" not in lab.nodes[new].log.read_text()[logged:]
 
 
-@pytest.mark.rotates
 def test_sessions_end_when_the_old_holder_no_longer_answers_for_the_address(lab: Lab) -> None:
     """Its programs stand still, and its kernel has the address and the sessions."""
     old = lab.wait_for_primary()
@@ -269,7 +269,6 @@ def test_sessions_end_when_the_old_holder_no_longer_answers_for_the_address(lab:
         assert_all_fail(lab, ways)
 
 
-@pytest.mark.rotates
 def test_a_failover_goes_on_if_the_segments_cannot_be_sent(lab: Lab) -> None:
     for name in lab.replicas():
         run(lab, name, f"iptables -w -A OUTPUT -d {lab.net.addresses['strict']} -j DROP")
@@ -282,7 +281,6 @@ def test_a_failover_goes_on_if_the_segments_cannot_be_sent(lab: Lab) -> None:
         assert new in line and "check the firewall" in line and "may hang" in line
 
 
-@pytest.mark.rotates
 def test_the_key_turns_it_off(lab: Lab) -> None:
     def set_key(value: bool | None, state: str) -> None:
         for name in replicas:
@@ -309,7 +307,6 @@ def used(pid: int) -> tuple[float, int]:
             int(re.findall(r"RssAnon:\s+(\d+)", status)[0]))
 
 
-@pytest.mark.rotates
 def test_two_thousand_clients_of_the_pooler_are_ended(lab: Lab) -> None:
     """It also prints what they cost the daemon. A plain socket stands at the port of PgBouncer."""
     primary = lab.wait_for_primary()

@@ -4,9 +4,13 @@ import contextlib
 import pathlib
 import socket
 
+import pytest
+
 import manual
 import net
 from lab import PATIENCE, REST_PORT
+
+pytestmark = pytest.mark.rotates
 
 CHECKS = 20
 

@@ -8,6 +8,8 @@ import pytest
 from lab import now
 from why_helpers import wait_for_output
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 DCS = {"synchronous_mode": "quorum"}
 
@@ -114,7 +116,6 @@ def test_the_time_without_writes_includes_commits_that_wait_for_a_replica(lab):
                 "ALTER ROLE replicator PASSWORD 'lab-replication'")
 
 
-@pytest.mark.rotates
 def test_a_power_cut_of_all_nodes_lies_between_the_two_times_that_are_told(lab):
     lab.wait_until_synchronous()
     with lab.probe() as probe:

@@ -13,6 +13,8 @@ import pytest
 from cli_helpers import make_cluster  # noqa: F401
 from lab import BUILD as PROGRAMS, clean_environment
 
+pytestmark = pytest.mark.rotates
+
 SECRET = "card-4111"
 BUILD = r'CREATE INDEX CONCURRENTLY of the role "app" in the database "postgres" \(pid \d+, for \d'
 INVALID = "SELECT indexrelid::regclass::text FROM pg_index WHERE NOT indisvalid"
@@ -200,7 +202,6 @@ def test_why_names_unlogged_tables_after_a_restart_that_needed_force(lab):
     assert lab.sql(primary, "TABLE visits") == []
 
 
-@pytest.mark.rotates
 def test_a_migration_counts_after_a_minute_and_backups_and_idle_sessions_never(lab):
     with Sessions(lab) as sessions:
         sessions.open("SELECT pg_advisory_lock(1)")

@@ -4,6 +4,8 @@ import pytest
 
 import repository as repositories
 
+pytestmark = pytest.mark.rotates
+
 
 def wait_for_no(lab, name, words):
     def is_refused():
@@ -52,7 +54,6 @@ def test_the_only_replica_that_streams_may_not_stop_until_the_other_one_does(lab
     lab.ctl("ok-to-stop", "--wait", on=last)
 
 
-@pytest.mark.rotates
 def test_the_primary_may_not_stop_with_wal_that_only_it_can_archive(lab):
     lab.wait_until_archived()
     primary = lab.wait_for_primary()
@@ -67,7 +68,6 @@ def test_the_primary_may_not_stop_with_wal_that_only_it_can_archive(lab):
     lab.ctl("ok-to-stop", "--wait", on=primary)
 
 
-@pytest.mark.rotates
 def test_the_last_replica_that_streams_may_not_stop_in_strict_mode(lab):
     primary, (broken, last) = lab.wait_for_primary(), lab.replicas()
     lab.patch_config({"synchronous_mode_strict": True})

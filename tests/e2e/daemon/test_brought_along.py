@@ -11,6 +11,8 @@ import yaml
 from lab import RAFT_PORT, REST_PORT, BareLab, merge
 from name_server import DOMAIN, NameServer
 
+pytestmark = pytest.mark.rotates
+
 MAN = "\U0001F468"
 BESIDE_PGPASS = (".new", ".initdb", ".pgbaton.trial")
 

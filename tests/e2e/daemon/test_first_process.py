@@ -11,6 +11,8 @@ import pytest
 from lab import BUILD, PATIENCE, clean_environment
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 # A witness whose partners never come. It has a network of its own.
 SETTINGS = """
 scope: lab

@@ -7,6 +7,8 @@ import pytest
 from access_helpers import MAJOR
 from lab import PASSWORD, BareLab
 
+pytestmark = pytest.mark.rotates
+
 
 def test_a_recovery_end_command_that_fails_runs_and_does_not_prevent_the_promotion():
     command = "echo %r 100%% '%s' > ended; no_such_program  # PostgreSQL would end at both."

@@ -17,6 +17,8 @@ import systemctl
 from cli_helpers import Node
 from lab import BUILD, ROOT, BareLab
 
+pytestmark = pytest.mark.rotates
+
 # A daemon takes SIGUSR2 unless the file `hangs` is there. The file `answer` has its new status.
 SERVICE = """\
 "show --value"*) sed -n "s/^${3#*=}=//p" properties ;;

@@ -4,6 +4,8 @@ import pytest
 
 from lab import ASYNC, BareLab
 
+pytestmark = pytest.mark.rotates
+
 USERS_NAMES = "ANY 1 (*)"
 ZURICH = "zürich-1"
 

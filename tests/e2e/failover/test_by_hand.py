@@ -8,6 +8,8 @@ import pytest
 
 from lab import POSTGRES_PROGRAMS, now
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 
 
@@ -61,7 +63,6 @@ def test_what_is_typed_on_a_replica_costs_the_primary_nothing(lab, command):
         lab.wait_until_healthy()
 
 
-@pytest.mark.rotates
 def test_slots_that_somebody_made_do_not_fill_the_disk_of_a_former_primary(lab):
     old = lab.primary()
     for slot in ("cdc", "kept"):
@@ -100,7 +101,6 @@ def test_a_service_that_starts_it_whenever_it_ends_makes_no_second_primary(lab):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("back_at_once", [True, False], ids=["all at once", "others later"])
 def test_a_writable_postgresql_that_the_system_starts_after_a_power_cut_gets_a_guard(
     lab, back_at_once
@@ -155,7 +155,6 @@ def test_commits_of_a_replica_that_somebody_has_promoted_are_reported(lab):
     lab.wait_until_healthy()
 
 
-@pytest.mark.rotates
 def test_a_file_that_would_make_clones_fail_is_told(lab):
     copy = lab.nodes[lab.primary()].data / "pg_hba.conf.bak"
     copy.touch(mode=0o600)

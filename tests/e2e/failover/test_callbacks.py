@@ -1,7 +1,11 @@
 """The scripts of a primary that is cut off hear of it before those of its successor."""
 
+import pytest
+
 import net
 from lab import ASYNC, BareLab, own_by_postgres
+
+pytestmark = pytest.mark.rotates
 
 
 def test_to_scripts_a_freeze_is_a_stop_and_a_thaw_is_a_start():

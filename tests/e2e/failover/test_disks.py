@@ -9,6 +9,8 @@ import pytest
 import net
 from lab import TTL, full, now
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 VOLUMES = {"raft": 32, "postgres": 500}  # MiB; the store takes 16, a new cluster and all WAL 300.
 # A volume is filled with records of 1 MB. By one of them a replica may be behind.
@@ -45,7 +47,6 @@ def no_room_for_the_log(node):
         yield
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("role", ["primary", "standby"])
 def test_a_node_that_cannot_write_its_log_serves_on(lab, role):
     name = lab.primary() if role == "primary" else lab.replicas()[0]
@@ -103,7 +104,6 @@ def test_a_primary_that_has_no_room_for_wal_gives_way(lab):
     assert "is not in this server's history" not in said and "stop: its WAL diverged" not in said
 
 
-@pytest.mark.rotates
 def test_a_record_that_was_cut_off_holds_no_replica_up(lab):
     """The others have its first part, up to the end of a segment, and nobody writes after it."""
     for _ in range(3):  # Whether they have got so much is chance.
@@ -131,7 +131,6 @@ def test_a_primary_that_has_no_room_for_rows_refuses_them_and_stays(lab):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.rotates
 def test_temporary_files_of_tenants_do_not_prevent_a_failover(lab):
     old = lab.primary()
     with contextlib.ExitStack() as stack:

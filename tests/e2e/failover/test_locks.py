@@ -9,6 +9,8 @@ import pytest
 
 from lab import PATIENCE, dsn
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 DCS = {"postgresql": {"parameters": {"max_prepared_transactions": 1}}}
 
@@ -68,7 +70,6 @@ def is_ended(session):
 
 
 # It comes first: the daemon's session has not asked for locks yet, so it must read pg_operator.
-@pytest.mark.rotates
 def test_a_tenant_who_holds_up_only_the_question_for_locks_causes_no_failover(lab, primary):
     def wait_for_lock(session, table):
         with pytest.raises(psycopg2.Error):
@@ -122,7 +123,6 @@ def waiting_behind(lab, reader, waiter, table, statement):
     ("pg_attribute", "on", 20),  # Longer than the daemon bears a user who blinds it.
     ("pg_authid", "off", 8),
 ])
-@pytest.mark.rotates
 def test_a_superusers_vacuum_full_waits_behind_a_dump_and_is_named(
         lab, primary, table, titles, seconds):
     with settings(lab, primary_probe_timeout=4):
@@ -155,7 +155,6 @@ def test_a_tenant_is_only_named_while_people_want_that(lab, primary, key, value)
         assert isinstance(work.exception(PATIENCE), psycopg2.OperationalError)
 
 
-@pytest.mark.rotates
 def test_a_tenant_who_blinds_the_daemon_costs_the_sessions_of_users_and_no_failover(lab, primary):
     """He looks idle while he has the lock, so in the end the idle ones go too."""
     lab.sql(primary, "CREATE FUNCTION lock_roles() RETURNS void SECURITY DEFINER LANGUAGE sql"
@@ -189,7 +188,6 @@ def test_a_superuser_may_hold_up_replay_until_a_promotion_needs_it(lab):
     lab.wait_until_healthy()
 
 
-@pytest.mark.rotates
 def test_a_prepared_transaction_with_such_a_lock_is_named_and_causes_no_failover(lab, primary):
     """Every replica has this lock too, and only a session that is open can end it."""
     timeout = 15

@@ -13,6 +13,8 @@ import pytest
 
 from lab import BareLab, dsn
 
+pytestmark = pytest.mark.rotates
+
 # Without a line for the socket the daemon logs in by TCP.
 ONLY_TCP = ["host all all all scram-sha-256", "host replication all all scram-sha-256"]
 
@@ -94,7 +96,6 @@ def test_a_primary_that_lets_nobody_in_is_replaced_but_only_once():
         session.cursor().execute("CREATE TABLE still_served ()")
 
 
-@pytest.mark.rotates
 def test_a_replica_that_lets_nobody_in_takes_no_reads_and_is_restarted_if_that_helps():
     with BareLab(names=("n1", "n2"), dcs=IMPATIENT) as lab:
         lab.start()
@@ -124,7 +125,6 @@ def test_a_replica_that_lets_nobody_in_takes_no_reads_and_is_restarted_if_that_h
             lab.wait_until_healthy()
 
 
-@pytest.mark.rotates
 def test_failed_logins_of_the_daemon_do_not_count_while_clients_get_in():
     # A file of the node names a library that is not there, and the clients ask for none.
     with BareLab(names=("n1",), dcs=IMPATIENT) as lab:
@@ -148,7 +148,6 @@ def test_failed_logins_of_the_daemon_do_not_count_while_clients_get_in():
         lab.wait_for(is_refusing, "the verdict, once no client shows the opposite")
 
 
-@pytest.mark.rotates
 def test_a_server_whose_connections_are_all_in_use_is_fit():
     dcs = {**IMPATIENT, "postgresql": {"parameters": {"max_connections": 25}}}
     with BareLab(names=("n1",), dcs=dcs) as lab:
@@ -220,7 +219,6 @@ def test_the_daemon_tries_its_socket_again_if_a_login_by_tcp_hangs():
         lab.wait_until_healthy()
 
 
-@pytest.mark.rotates
 def test_a_primary_is_not_given_up_because_ldap_holds_up_its_probe():
     with logging_in_by_ldap() as (lab, hangs):
         log = lab.nodes["n1"].log

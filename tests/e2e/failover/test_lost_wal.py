@@ -8,6 +8,8 @@ import pytest
 
 from lab import Lab
 
+pytestmark = pytest.mark.rotates
+
 ROWS = 50
 
 
@@ -98,9 +100,9 @@ def lose_wal(lab, how):
 
 @pytest.mark.parametrize("how", [
     reset_wal,
-    pytest.param(put_old_copy_back, marks=pytest.mark.rotates),
-    pytest.param(delete_segment, marks=pytest.mark.rotates),
-    pytest.param(reset_wal_without_daemons, marks=pytest.mark.rotates),
+    put_old_copy_back,
+    delete_segment,
+    reset_wal_without_daemons,
 ])
 def test_the_failover_that_list_offers_gets_the_commits_back(how):
     with Lab(dcs={"ttl": 10}) as lab:
@@ -121,7 +123,6 @@ def test_the_failover_that_list_offers_gets_the_commits_back(how):
             assert lab.sql(name, "SELECT count(*) FROM kept") == [(ROWS,)]
 
 
-@pytest.mark.rotates
 def test_a_crash_under_load_in_a_pause_is_no_loss():
     with Lab(dcs={"ttl": 10}) as lab:
         lab.start()

@@ -8,13 +8,14 @@ import pytest
 
 from lab import TTL, now
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 LOSS = 0.2
 LOSS_SECONDS = 60
 FLAPS = 10
 
 
-@pytest.mark.rotates
 def test_a_minute_with_a_fifth_of_all_packets_lost_moves_nobody(lab):
     with lab.undisturbed() as primary:
         # Between the nodes: what clients see of a network that bad is no matter of ours.

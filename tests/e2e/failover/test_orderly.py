@@ -8,6 +8,8 @@ from lab import BareLab
 from orderly import (QUORUM, assert_waits_for_others, no_crash, stop_in_turn, stop_together,
                      wait_for_all_votes, wait_for_followers, wait_for_words, wait_for_writes, whole)
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 DCS = QUORUM
 
@@ -96,7 +98,6 @@ def test_a_replica_takes_over_with_the_vote_of_one_that_was_off_since_the_shutdo
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.rotates
 def test_a_replica_that_was_in_repair_makes_a_majority_with_the_primary(lab):
     primary, repaired, rebooted = whole(lab)
     with lab.probe() as probe:
@@ -124,7 +125,6 @@ def test_the_last_replica_takes_over_and_serves_alone(lab, stop):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("order", list(itertools.permutations(range(3))), ids=str)
 def test_all_nodes_stop_and_start_in_any_order(lab, order):
     names = whole(lab)

@@ -7,6 +7,8 @@ from lab import POSTGRES_PORT, TTL, BareLab, dsn
 from orderly import (QUORUM, assert_waits_for_others, go_on, no_crash, stop_in_turn, stop_together,
                      wait_for_all_votes, wait_for_words, wait_for_writes, whole)
 
+pytestmark = pytest.mark.rotates
+
 FIVE = ("n1", "n2", "n3", "n4", "n5")
 
 
@@ -116,7 +118,6 @@ def running_shape(request):
         yield lab
 
 
-@pytest.mark.rotates
 def test_a_primary_that_was_alone_needs_a_majority_and_then_any_majority_serves(shape):
     lab = shape
     primary, near, far = lab.split()
@@ -138,7 +139,6 @@ def test_a_primary_that_was_alone_needs_a_majority_and_then_any_majority_serves(
     assert lab.settle() == primary
 
 
-@pytest.mark.rotates
 def test_after_a_shutdown_each_majority_serves(shape):
     lab = shape
     old, near, far = lab.split()
@@ -160,7 +160,6 @@ def test_after_a_shutdown_each_majority_serves(shape):
     assert lab.settle() != primary
 
 
-@pytest.mark.rotates
 def test_one_failover_replaces_a_primary_that_was_alone(shape):
     lab = shape
     old, near, far = lab.split()
@@ -180,7 +179,6 @@ def test_one_failover_replaces_a_primary_that_was_alone(shape):
     assert lab.wait_for_primary() == candidate
 
 
-@pytest.mark.rotates
 def test_recover_keeps_the_other_one_of_two_nodes_that_are_left_of_five():
     with Five() as lab:
         lab.start()

@@ -14,6 +14,8 @@ from prepare_helpers import log_from_now, preparing
 from switchover import by_request, switch_over
 from terminal import CTRL_C, Terminal
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 DCS = {"synchronous_mode": "quorum", "postgresql": {"parameters": {"wal_level": "logical"}}}
 
@@ -79,7 +81,6 @@ def test_the_candidate_reads_what_the_primary_has_cached_and_nothing_else(lab):
     assert not lab.sql(candidate, "SELECT proname FROM pg_proc WHERE proname = 'buffers'")
 
 
-@pytest.mark.rotates
 def test_a_prewarm_timeout_of_zero_leaves_the_cache_cold(lab):
     lab.patch_config({"prewarm_timeout": 0})
     try:
@@ -113,7 +114,6 @@ def test_the_primary_serves_while_another_replica_gets_its_wal(lab):
         done.result()
 
 
-@pytest.mark.rotates
 def test_a_replay_that_is_paused_does_not_hold_up_a_switchover_for_ever(lab):
     old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     log = log_from_now(lab, old)
@@ -138,7 +138,6 @@ def test_a_candidate_that_never_catches_up_is_refused(lab):
                                  for name in lab.nodes), "a candidate that replays again")
 
 
-@pytest.mark.rotates
 def test_a_paused_candidate_with_much_to_replay_is_refused(lab):
     old, candidate = lab.wait_for_primary(), lab.replicas()[0]
     lab.sql(candidate, "SELECT pg_wal_replay_pause()")
@@ -151,7 +150,6 @@ def test_a_paused_candidate_with_much_to_replay_is_refused(lab):
         lab.try_sql(candidate, "SELECT pg_wal_replay_resume()")
 
 
-@pytest.mark.rotates
 def test_a_primary_without_its_programs_is_refused_until_its_daemon_is_stopped():
     with BareLab() as lab:
         for node in lab.nodes.values():
@@ -235,7 +233,6 @@ def test_ctrl_c_leaves_the_primary_as_it_was(lab):
     assert ran.exists()
 
 
-@pytest.mark.rotates
 def test_with_an_archive_the_stop_has_little_of_a_segment_left_to_send():
     with BareLab() as lab, ThreadPoolExecutor() as pool:
         for node in lab.nodes.values():

@@ -12,6 +12,8 @@ import pytest
 from stays_helpers import kill_a_backend
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 DCS = {"primary_start_timeout": 10, "ttl": 5}
 FILLER = "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 1000000))"
@@ -112,7 +114,6 @@ def set_nofailover(lab, value):
                              for member in lab.members().values()), "the tags")
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("successor", [False, True])
 def test_a_recovery_beyond_primary_start_timeout_ends_only_for_a_successor(lab, successor):
     primary = lab.primary()

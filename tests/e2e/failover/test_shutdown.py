@@ -5,6 +5,8 @@ import pytest
 from orderly import (QUORUM, assert_waits_for_others, no_crash, stop_together, wait_for_followers,
                      wait_for_words, wait_for_writes, whole)
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 DCS = QUORUM
 

@@ -11,6 +11,8 @@ from lab import ROOT, TTL, BareLab, now
 sys.path.append(str(ROOT / "tests/jepsen"))
 from hardware import Hardware  # noqa: E402
 
+pytestmark = pytest.mark.rotates
+
 SYNC_SECONDS = 0.2  # Two writes of two syncs each outlast the plain time-out of an election.
 OUTAGE_SECONDS = 1
 STEADY_SECONDS = 30 * TTL  # Only then three missed rounds are enough for a suspicion.
@@ -42,7 +44,6 @@ def set_link(lab, one, other, action):
     assert process.returncode == 0
 
 
-@pytest.mark.rotates
 def test_all_links_down_for_a_second_cause_no_failover():
     with BareLab(dcs={"synchronous_mode": "quorum", "retry_timeout": 300}) as lab:
         lab.start()

@@ -4,10 +4,14 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from lab import PASSWORD, POSTGRES_PROGRAMS, ROOT, USER, Lab, now
 
 sys.path.append(str(ROOT / "tests/jepsen"))
 from hardware import Hardware  # noqa: E402
+
+pytestmark = pytest.mark.rotates
 
 SYNC_SECONDS = 3
 PROBE_TIMEOUT = 12  # A new WAL segment takes longer than this, and stops all commits meanwhile.

@@ -7,6 +7,8 @@ from lab import BareLab, Lab, now
 from stays_helpers import kill_a_backend, next_primary, switch_wal
 from subscriber import Subscriber
 
+pytestmark = pytest.mark.rotates
+
 
 @pytest.fixture(scope="module")
 def lab():

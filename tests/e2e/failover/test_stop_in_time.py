@@ -9,6 +9,8 @@ from lab import BareLab
 from prepare_helpers import log_from_now, preparing
 from stop_in_time_helpers import DEADLINE, make_replicas_cold, stop_with_a_deadline, with_disks
 
+pytestmark = pytest.mark.rotates
+
 CUT_SHORT = "ran out of time"
 
 
@@ -52,7 +54,6 @@ def test_a_prewarm_timeout_of_the_user_holds_until_a_second_signal(lab):
         lab.patch_config({"prewarm_timeout": None})
 
 
-@pytest.mark.rotates
 def test_the_command_keeps_the_whole_warming(lab):
     old, (candidate, other) = make_replicas_cold(lab), lab.replicas()
     log = log_from_now(lab, old)

@@ -14,6 +14,8 @@ from suspension_helpers import cut_all_links, cut_off, suspension, wait_for_stat
 sys.path.append(str(ROOT / "tests/jepsen"))
 from hardware import Hardware  # noqa: E402
 
+pytestmark = pytest.mark.rotates
+
 VIP = "10.77.0.50"
 OUTAGE_SECONDS = 5
 # A busy machine must not decide how a suspension ends.
@@ -108,7 +110,6 @@ def test_it_is_killed_while_frozen_if_another_node_is_granted(lab):
     lab.assert_only_tail_lost(inside, old, safe)
 
 
-@pytest.mark.rotates
 def test_it_is_killed_after_retry_timeout(lab):
     lab.patch_config({"retry_timeout": 2})
     primary = cut_all_links(lab)
@@ -119,7 +120,6 @@ def test_it_is_killed_after_retry_timeout(lab):
     lab.patch_config(PATIENT)
 
 
-@pytest.mark.rotates
 def test_it_survives_a_restart_of_its_daemon_and_not_its_death():
     """A new daemon knows no grant without a majority, so that has to come within the last hold."""
     with BareLab(dcs=PATIENT | {"ttl": 12}) as lab:

@@ -2,11 +2,14 @@
 
 import json
 
+import pytest
 import yaml
 
 import net
 from empty_machine import SETTINGS, empty_machines, members
 from waiting import wait_for
+
+pytestmark = pytest.mark.rotates
 
 
 def test_check_sends_a_former_member_to_the_section_on_new_addresses():

@@ -7,6 +7,8 @@ import pytest
 import net
 from lab import POSTGRES_PORT, REST_PORT, BareLab
 
+pytestmark = pytest.mark.rotates
+
 
 def iptables(lab, name, words):
     return net.run("ip", "netns", "exec", lab.net.prefix + name, "iptables", "-w", *words.split())
@@ -51,7 +53,6 @@ def test_the_key_turns_the_probe_off_and_on():
         lab.wait_for(lambda: counts(lab, replica)[0] >= 2, "probes")
 
 
-@pytest.mark.rotates
 def test_by_default_a_closed_port_is_named_and_causes_no_ban():
     with BareLab(names=("n1", "n2")) as lab:
         lab.start()

@@ -7,6 +7,8 @@ import pytest
 from lab import PASSWORD, POSTGRES_PORT, BareLab, Lab, own_by_postgres
 from quick_start import QuickStartLab, finish
 
+pytestmark = pytest.mark.rotates
+
 DCS = {"ttl": 10}
 COMMAND = "pgbatonctl recover --new-cluster"
 
@@ -106,7 +108,6 @@ def test_the_first_node_of_a_grown_cluster_never_forms_another_one():
         assert recorded(lab, gone) == hosts(lab, *lab.nodes)
 
 
-@pytest.mark.rotates
 def test_the_youngest_node_of_a_grown_cluster_recovers_it_beside_two_emptied_ones():
     with QuickStartLab(names=("n1",), outsiders=("n2", "n3")) as lab:
         grow(lab)
@@ -148,7 +149,6 @@ def test_a_first_start_waits_for_all_nodes_until_one_command_ends_that():
         lab.wait_until_healthy()
 
 
-@pytest.mark.rotates
 def test_a_running_primary_is_adopted_with_a_majority_that_has_no_other_data():
     with BareLab(dcs=DCS) as lab:
         node = lab.node("n1")
@@ -164,7 +164,6 @@ def test_a_running_primary_is_adopted_with_a_majority_that_has_no_other_data():
         assert lab.wait_for_primary() == "n1" and node.postmaster() == postmaster
 
 
-@pytest.mark.rotates
 def test_a_node_is_made_a_cluster_of_its_own_only_on_purpose():
     with Lab(names=("n1", "n2"), dcs=DCS) as lab:
         lab.start()

@@ -10,6 +10,8 @@ import net
 from lab import BUILD, POSTGRES_PORT, RAFT_PORT, REST_PORT, BareLab, clean_environment
 from name_server import DOMAIN, NameServer
 
+pytestmark = pytest.mark.rotates
+
 DCS = {"postgresql": {"use_pg_rewind": True}}
 
 
@@ -86,7 +88,6 @@ def test_a_replica_follows_a_name_to_its_new_address(named):
     lab.wait_until_healthy()
 
 
-@pytest.mark.rotates
 def test_the_cluster_starts_while_the_name_server_refuses(named):
     lab, server = named
     server.mode = "refuses"

@@ -2,8 +2,12 @@
 
 import shutil
 
+import pytest
+
 import net
 from lab import PATIENCE, POSTGRES_PORT, RAFT_PORT, REST_PORT
+
+pytestmark = pytest.mark.rotates
 
 IS_BARE = True
 OUTSIDERS = ("twin",)

@@ -6,6 +6,8 @@ import unlike
 from lab import BUILD
 from terminal import Terminal
 
+pytestmark = pytest.mark.rotates
+
 DCS = {"ttl": 10}
 
 
@@ -66,7 +68,6 @@ def test_alter_system_is_named_and_its_remedy_works(lab):
     unlike.wait_for_none(lab)
 
 
-@pytest.mark.rotates
 def test_values_of_each_kind_are_taken_from_a_replica(lab):
     replica, other = lab.replicas()
     values = {"search_path": '"$user", shop', "shop.motto": "it's #1", "wal_keep_size": "1GB",
@@ -83,7 +84,6 @@ def test_values_of_each_kind_are_taken_from_a_replica(lab):
     unlike.wait_for_none(lab)
 
 
-@pytest.mark.rotates
 def test_an_edit_of_pg_hba_conf_is_named_and_its_remedy_works(lab):
     node = lab.nodes[lab.wait_for_primary()]
     before = lab.rest(node.name, "/config")[1]["postgresql"]["pg_hba"]
@@ -109,7 +109,6 @@ def test_an_edit_of_pg_hba_conf_is_named_and_its_remedy_works(lab):
     unlike.wait_for_none(lab)
 
 
-@pytest.mark.rotates
 def test_rules_of_a_nodes_own_file_get_other_advice(lab):
     node = lab.nodes[lab.replicas()[0]]
     rules = lab.rest(node.name, "/config")[1]["postgresql"]["pg_hba"]
@@ -121,7 +120,6 @@ def test_rules_of_a_nodes_own_file_get_other_advice(lab):
     assert "its settings file" in unlike.wait_for(lab, "own_hba_edited", node.name)["remedy"]
 
 
-@pytest.mark.rotates
 def test_no_password_is_sent_from_a_node_whose_daemon_is_down(lab):
     primary, replica = lab.wait_for_primary(), lab.replicas()[0]
     alter(lab, primary, "SET geqo_seed = 0.5")

@@ -6,6 +6,8 @@ import unlike
 from lab import Lab
 from minor_update import Installation
 
+pytestmark = pytest.mark.rotates
+
 
 @pytest.fixture(scope="module")
 def whole_lab():
@@ -41,7 +43,6 @@ def wait_until_all_are_updated(lab):
     unlike.wait_for_none(lab)
 
 
-@pytest.mark.rotates
 def test_after_a_failover_the_other_replica_is_restarted_and_streams(lab):
     update(lab)
     old = lab.wait_for_primary()
@@ -58,7 +59,6 @@ def test_after_a_failover_the_other_replica_is_restarted_and_streams(lab):
     wait_until_all_are_updated(lab)
 
 
-@pytest.mark.rotates
 def test_the_remedy_works_while_no_replica_can_stream(lab):
     note = update(lab)
     replica = lab.replicas()[0]
@@ -69,7 +69,6 @@ def test_the_remedy_works_while_no_replica_can_stream(lab):
     wait_until_all_are_updated(lab)
 
 
-@pytest.mark.rotates
 def test_in_a_pause_only_the_remedies_restart(lab):
     first, second = lab.replicas()
     lab.ctl("pause", "--wait")

@@ -5,7 +5,11 @@ import os
 import shutil
 import signal
 
+import pytest
+
 from lab import full
+
+pytestmark = pytest.mark.rotates
 
 IS_BARE = True
 VOLUMES = {"postgres": 400}

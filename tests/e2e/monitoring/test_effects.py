@@ -13,6 +13,8 @@ import pytest
 import shop
 from lab import POSTGRES_PROGRAMS, BareLab, clean_environment, dsn, files_below, full
 
+pytestmark = pytest.mark.rotates
+
 DCS = {"ttl": 10, "postgresql": {"copy_log": True}}
 SHOPS = ("hba", "password", "locked", "damaged", "unindexed", "sound")
 SECRETS = ("card-4111", "stranger")
@@ -134,7 +136,6 @@ class TestIncidents:
         assert lab.epoch() == 1
 
 
-@pytest.mark.rotates
 def test_the_disk_is_full(whole_lab):
     lab = whole_lab
     shop.make(lab, "filled")
@@ -145,7 +146,6 @@ def test_the_disk_is_full(whole_lab):
         lab.wait_for(lambda: "filled" not in effects(lab), "the end of the finding")
 
 
-@pytest.mark.rotates
 def test_two_jobs_that_each_wait_briefly_are_no_long_wait(whole_lab):
     lab = whole_lab
     lab.sql("n1", "CREATE TABLE turn AS SELECT 0 AS n")
@@ -237,7 +237,6 @@ def test_the_log_needs_no_daemon_and_its_copier_ends_with_postgresql(whole_lab):
     flood(lab, "direct", 10)
 
 
-@pytest.mark.rotates
 def test_the_files_of_the_collector_are_counted_across_a_rotation(whole_lab):
     lab = whole_lab
     lab.patch_config({"postgresql": {"copy_log": False, "parameters": {"logging_collector": "on"}}})

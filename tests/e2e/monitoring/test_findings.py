@@ -9,6 +9,8 @@ import pytest
 
 from lab import API_PASSWORD, API_USER, ROOT, BareLab, Lab
 
+pytestmark = pytest.mark.rotates
+
 BROKEN = {"archive_command": "false", "fsync": "off"}
 MENDED = {"archive_command": "true", "fsync": "on"}
 DCS = {"postgresql": {"parameters": {"archive_mode": "on", **MENDED}}}

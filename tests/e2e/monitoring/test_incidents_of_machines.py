@@ -12,6 +12,8 @@ import pytest
 
 from lab import WRITE_PORT, BareLab, dsn
 
+pytestmark = pytest.mark.rotates
+
 LIMIT_BYTES = 64 << 20
 
 

@@ -14,6 +14,8 @@ import yaml
 import manual
 from lab import BareLab
 
+pytestmark = pytest.mark.rotates
+
 WEB_PORT = 8080
 MAIL_PORT = 2525
 WEBHOOK, MAIL = (
@@ -130,7 +132,6 @@ def test_the_recipes_tell_of_a_failover_and_of_a_cluster_without_a_quorum():
         assert mail["To"] == "dba@example.org" and "\nwrong: " in mail.get_payload()
 
 
-@pytest.mark.rotates
 def test_a_command_that_hangs_holds_nothing_up_and_a_witness_tells_the_rest():
     def has_command(name):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
@@ -157,7 +158,6 @@ def test_a_command_that_hangs_holds_nothing_up_and_a_witness_tells_the_rest():
         lab.wait_for(lambda: inbox.find(kind="change", node="n3"), "the switchover")
 
 
-@pytest.mark.rotates
 def test_a_removed_node_that_boots_reports_no_outage():
     with BareLab() as lab, listening(lab) as inbox:
         lab.start()

@@ -15,6 +15,8 @@ import pytest
 import net
 from lab import POSTGRES_PROGRAMS, BareLab, Lab, dsn
 
+pytestmark = pytest.mark.rotates
+
 LOCALE = "xx_XX.utf8"
 OLD = pathlib.Path("/usr/lib/locale/C.utf8")
 ROWS = 5000
@@ -182,7 +184,6 @@ def test_another_minor_version_is_no_other_order_of_a_nondeterministic_collation
         assert_no_difference()
 
 
-@pytest.mark.rotates
 def test_a_stop_and_a_failover_prefer_the_same_order_and_are_never_refused(new):
     with cluster() as lab:
         old, (odd, sound) = lab.primary(), lab.replicas()
@@ -210,7 +211,6 @@ def test_a_stop_and_a_failover_prefer_the_same_order_and_are_never_refused(new):
         wait_for_findings(lab, primary, {})
 
 
-@pytest.mark.rotates
 def test_a_single_node_keeps_the_record_of_many_databases(new):
     with cluster(["n1"], BareLab) as lab:
         def records():

@@ -7,6 +7,8 @@ import pytest
 
 from browser import Browser
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 DCS = {"synchronous_mode": "quorum"}
 MARKUP = "<img src=x onerror=alert(1)><b>bold</b>"

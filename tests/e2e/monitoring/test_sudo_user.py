@@ -1,5 +1,9 @@
 """The events name the person behind sudo."""
 
+import pytest
+
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 
 

@@ -10,6 +10,8 @@ import pytest
 
 from lab import API_PASSWORD, PASSWORD, BareLab
 
+pytestmark = pytest.mark.rotates
+
 STORAGE_KEY = "k3y-of-the-storage"
 TYPED = "typed-by-a-user"
 SECRETS = (PASSWORD, API_PASSWORD, "lab-replication", "lab-raft-password", STORAGE_KEY, TYPED)

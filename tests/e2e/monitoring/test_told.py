@@ -13,6 +13,8 @@ import pytest
 from lab import POSTGRES_PORT, Lab, own_by_postgres
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 
 @pytest.fixture(name="whole_lab", scope="module")
 def lab_for_logical_slots() -> Iterator[Lab]:
@@ -47,7 +49,6 @@ def test_an_operation_is_named_and_nothing_advises_resume(lab: Lab) -> None:
     lab.patch_config({"pause": None})
 
 
-@pytest.mark.rotates
 def test_on_event_hears_of_a_forgotten_pause(lab: Lab) -> None:
     def told() -> str:
         return "".join(path.read_text() for node in lab.nodes.values()
@@ -62,7 +63,6 @@ def test_on_event_hears_of_a_forgotten_pause(lab: Lab) -> None:
     lab.ctl("resume", "--wait")
 
 
-@pytest.mark.rotates
 def test_an_accepted_subject_hides_no_other(lab: Lab) -> None:
     primary = lab.primary()
     slot = {"type": "logical", "database": "postgres", "plugin": "pgoutput"}
@@ -91,7 +91,6 @@ def make_certificate(folder: pathlib.Path, days: int) -> None:
     (folder / "new").rename(folder / "crt")
 
 
-@pytest.mark.rotates
 def test_an_address_that_is_not_bound_and_a_certificate_that_is_not_read(lab: Lab) -> None:
     def expires() -> bool:
         return any(one["code"] == "certificate_expires"
@@ -116,7 +115,6 @@ def test_an_address_that_is_not_bound_and_a_certificate_that_is_not_read(lab: La
     lab.start(node.name)
 
 
-@pytest.mark.rotates
 def test_a_certificate_from_alter_system_is_judged(lab: Lab) -> None:
     def expires() -> bool:
         return "certificate_expires" in str(lab.rest(node.name, "/cluster")[1]["findings"])
@@ -132,7 +130,6 @@ def test_a_certificate_from_alter_system_is_judged(lab: Lab) -> None:
     lab.wait_for(lambda: not expires(), "the end of the note")
 
 
-@pytest.mark.rotates
 def test_a_client_that_stays_with_the_old_primary(lab: Lab) -> None:
     old = lab.primary()
     lab.sql(old, "CREATE ROLE stays LOGIN PASSWORD 'x'")
@@ -154,7 +151,6 @@ def test_a_client_that_stays_with_the_old_primary(lab: Lab) -> None:
         assert "clients are writing to this replica" in said and "CREATE TABLE" not in said
 
 
-@pytest.mark.rotates
 def test_a_backend_that_crashes_again_and_again(lab: Lab) -> None:
     name = lab.replicas()[0]
     starts: list[object] = [None]

@@ -11,6 +11,8 @@ import pooler
 from lab import (BUILD, POSTGRES_PORT, POSTGRES_PROGRAMS, REST_PORT, BareLab, dsn, files_below,
                  own_by_postgres)
 
+pytestmark = pytest.mark.rotates
+
 VIP = "10.77.0.50"
 DCS = {"port_probe_interval": 2,
        "postgresql": {"parameters": {"max_connections": 25, "log_connections": "on"}}}
@@ -134,7 +136,6 @@ def test_a_replica_without_the_vip_or_the_right_to_set_it(lab):
     expect_well(lab)
 
 
-@pytest.mark.rotates
 def test_routine_raises_no_alarm(lab):
     expect_well(lab)
     for arguments in (("switchover", "--force"), ("restart", "demo", "--force")):
@@ -150,7 +151,6 @@ def test_routine_raises_no_alarm(lab):
             assert process.returncode == 0
 
 
-@pytest.mark.rotates
 def test_a_line_that_only_the_primary_has_in_pg_hba_conf(lab):
     primary, replica = lab.primary(), lab.replicas()[0]
     file = lab.nodes[primary].data / "pg_hba.conf"
@@ -165,7 +165,6 @@ def test_a_line_that_only_the_primary_has_in_pg_hba_conf(lab):
     expect_well(lab)
 
 
-@pytest.mark.rotates
 def test_limits_locks_and_read_only(lab):
     primary = lab.primary()
     lab.sql(primary, "ALTER ROLE app CONNECTION LIMIT 2; CREATE TABLE busy ()")
@@ -185,7 +184,6 @@ def test_limits_locks_and_read_only(lab):
     expect_well(lab)
 
 
-@pytest.mark.rotates
 def test_a_closed_rest_port_a_dead_pgbouncer_and_a_failing_callback(lab):
     replica = lab.replicas()[0]
     with closed(lab, replica, REST_PORT):
@@ -222,7 +220,6 @@ def test_a_missing_certificate_is_named_before_the_next_start(lab):
     expect_well(lab)
 
 
-@pytest.mark.rotates
 def test_an_expired_certificate(lab):
     replica = lab.replicas()[0]
     home = lab.nodes[replica].home
@@ -237,7 +234,6 @@ def test_an_expired_certificate(lab):
     expect_well(lab)
 
 
-@pytest.mark.rotates
 def test_check_names_what_may_be_meant(lab):
     primary = lab.primary()
     lab.sql(primary, "CREATE DATABASE shop")

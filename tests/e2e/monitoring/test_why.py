@@ -10,8 +10,12 @@ import re
 import shutil
 import signal
 
+import pytest
+
 from lab import ASYNC, POSTGRES_PROGRAMS, TTL, USER, full
 from why_helpers import wait_for_output
+
+pytestmark = pytest.mark.rotates
 
 IS_BARE = True
 DCS = ASYNC

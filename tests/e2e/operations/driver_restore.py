@@ -8,7 +8,6 @@ from restore_helpers import PATIENCE, await_archive, await_story, begin, kept, r
 
 class Restore(Driver):
     steps = steps_of("cli/restore/change.c", "table")
-    sample = (("exchange", "back"),)
 
     def __init__(self) -> None:
         super().__init__()

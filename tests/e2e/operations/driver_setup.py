@@ -56,7 +56,6 @@ class Together(Driver):
 
 class Setup(Together):
     steps = steps_of("cli/setup/cmd_setup.c", "table")
-    sample = (("settings", "back"),)
     first, other = tls_helpers.SETUP.removeprefix("pgbatonctl") + " --tls", f"join {net.SUBNET}1"
 
     def break_off(self, step: str, variables: dict[str, str]) -> None:
@@ -79,7 +78,6 @@ class Setup(Together):
 
 class Join(Setup):
     steps = steps_of("cli/setup/cmd_join.c", "table")
-    sample = ()
     victim = "n2"
 
 

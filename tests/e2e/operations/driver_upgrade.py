@@ -110,7 +110,6 @@ class Upgrade(Driver):
 
 class UpgradeOnThePrimary(Upgrade):
     steps = steps_of("cli/upgrade/first.c", "steps_on")
-    sample: tuple[tuple[str, str], ...] = (("pause", "on"), ("leave", "back"))
 
     def has_passed(self, step: str, mark: str) -> bool:
         order = UpgradeOnThePrimary.steps
@@ -147,7 +146,7 @@ class UpgradeOnThePrimary(Upgrade):
 class UpgradeOfRelease(UpgradeOnThePrimary):
     """The commands of release 0.5.0 begin the upgrade, and that of the replica keeps waiting."""
 
-    steps, sample = ("pg_upgrade", "leave"), ()
+    steps = ("pg_upgrade", "leave")
 
     def break_off(self, step: str, variables: dict[str, str]) -> None:
         self.ctl = Release(FIRST_WITH_SOURCES).programs() / "pgbatonctl"

@@ -18,7 +18,6 @@ class Driver(contextlib.ExitStack, abc.ABC):
 
     steps: tuple[str, ...] = ()
     ways: tuple[str, ...] = ("on", "back")
-    sample: tuple[tuple[str, str], ...] = ()  # The pairs of a step and a way that do not rotate.
 
     @abc.abstractmethod
     def break_off(self, step: str, variables: dict[str, str]) -> None:

@@ -13,6 +13,8 @@ from chores_lab import ChoresLab, finish
 from lab import API_USER, POSTGRES_PROGRAMS
 from shipped import VIP
 
+pytestmark = pytest.mark.rotates
+
 NEW_DAEMON = "daemon restart|new daemon"
 SLOW_POSTGRES = """#!/bin/sh
 for _ in $(seq 600); do
@@ -174,7 +176,6 @@ def test_the_old_file_comes_back_if_postgresql_refuses_it_late(cluster):
         assert cluster.files() == before
 
 
-@pytest.mark.rotates
 def test_a_change_stays_with_a_warning_if_postgresql_says_nothing(cluster):
     """A trial gives up after 20 s. A second reload adds another, so the answer's 30 s run out."""
     name = replica_of(cluster)
@@ -259,7 +260,6 @@ def test_after_a_rotation_the_old_passwords_open_nothing(cluster):
     cluster.assert_streams_begin_anew()
 
 
-@pytest.mark.rotates
 def test_the_old_password_of_raft_reaches_nobody_so_settings_takes_it_back(cluster):
     old = cluster.secrets("n1")
     cluster.rotate("n1", "raft")
@@ -272,7 +272,6 @@ def test_the_old_password_of_raft_reaches_nobody_so_settings_takes_it_back(clust
     cluster.wait_for(lambda: cluster.state("n3")["raft"]["peers_up"] == 2, "the witness")
 
 
-@pytest.mark.rotates
 def test_the_api_gets_another_port_and_login(cluster):
     address, password = cluster.node("n3").address, cluster.secrets("n3")["api"]
     for port, typed in ((8009, "007"), (8008, password)):
@@ -284,7 +283,6 @@ def test_the_api_gets_another_port_and_login(cluster):
             socket.create_connection((address, port)).close()
 
 
-@pytest.mark.rotates
 def test_a_daemon_that_nobody_finds_comes_back_to_its_old_port(cluster):
     """A proxy could join these two ports, so only the new daemon shows that none does."""
     before, address = cluster.files(), cluster.node("n3").address
@@ -296,7 +294,6 @@ def test_a_daemon_that_nobody_finds_comes_back_to_its_old_port(cluster):
     cluster.wait_until_healthy()
 
 
-@pytest.mark.rotates
 def test_a_stopped_node_and_a_variable_are_named(cluster):
     cluster.kill_daemon("n3")
     assert "at the next start" in cluster.do("n3", "settings", "set", "log.level=INFO")
@@ -317,7 +314,6 @@ def test_a_stopped_node_and_a_variable_are_named(cluster):
     cluster.recover()
 
 
-@pytest.mark.rotates
 def test_passwords_in_files_stay_in_their_files(cluster):
     folder, old = cluster.dir / "passwords", cluster.secrets("n2")
     folder.mkdir(mode=0o700)

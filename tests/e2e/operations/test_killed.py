@@ -15,7 +15,7 @@ KINDS = [each for module in MODULES for each in vars(module).values()
          if isinstance(each, type) and issubclass(each, Driver)
          and each.__module__ == module.__name__]
 CASES = [pytest.param(kind, step, way, id=f"{kind.__name__}-{step}-{way}",
-                      marks=() if (step, way) in kind.sample else pytest.mark.rotates(kind.__name__))
+                      marks=pytest.mark.rotates(kind.__name__))
          for kind in KINDS for step in kind.steps for way in sorted(kind.ways)]
 
 

@@ -3,6 +3,8 @@
 import pytest
 import yaml
 
+pytestmark = pytest.mark.rotates
+
 NOTE = {"kind": "restore", "node": "n1", "back": "restore --undo"}
 
 

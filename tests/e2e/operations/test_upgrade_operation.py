@@ -17,6 +17,8 @@ from lab import PATIENCE, POSTGRES_PROGRAMS, own_by_postgres
 from major_upgrade_helpers import Command, finish, succeed
 from release import Release
 
+pytestmark = pytest.mark.rotates
+
 SSL_REQUEST = struct.pack("!II", 8, 80877103)
 ASK_FOR_THE_PASSWORD = b"R" + struct.pack("!II", 8, 3)
 
@@ -37,7 +39,6 @@ def break_off_the_release(driver, line, step):
     return commands
 
 
-@pytest.mark.rotates
 def test_the_journal_of_release_0_4_is_undone_or_finished():
     with UpgradeOnThePrimary() as driver:
         driver.names = ("n1", "n2", "n3")
@@ -54,7 +55,6 @@ def test_the_journal_of_release_0_4_is_undone_or_finished():
         assert sorted(links) == [1, 2, 2]
 
 
-@pytest.mark.rotates
 def test_a_failed_upgrade_leaves_the_pause_of_the_operator():
     with UpgradeOnThePrimary() as driver:
         driver.prepare()
@@ -78,7 +78,6 @@ def cluster_that_keeps_its_version():
         yield driver
 
 
-@pytest.mark.rotates
 def test_a_waiting_node_does_not_join_a_try_with_another_version(old):
     version = "15" if old.new == "14" else "14"
     follower = old.command(old.other)
@@ -92,7 +91,6 @@ def test_a_waiting_node_does_not_join_a_try_with_another_version(old):
     old.assert_whole(OLD)
 
 
-@pytest.mark.rotates
 def test_a_directory_that_appears_while_the_command_waits_is_left_alone(old):
     first, directory = old.command(old.first), old.new_data(old.first)
     assert first.read_until("(Run this on)"), first.said
@@ -102,7 +100,6 @@ def test_a_directory_that_appears_while_the_command_waits_is_left_alone(old):
     directory.rmdir()
 
 
-@pytest.mark.rotates
 def test_the_check_finds_a_password_file_that_a_replica_would_lack(old):
     node = old.lab.nodes[old.other]
     before, file = node.settings_file.read_text(), node.data / "secret"
@@ -161,7 +158,6 @@ def test_a_journal_that_cannot_be_followed_is_refused(cluster, tmp_path, journal
     refused(cluster.ctl("upgrade", "--to", "18"), words)
 
 
-@pytest.mark.rotates
 def test_a_waiting_node_takes_the_new_code_of_a_repeated_way_back():
     with UpgradeOnThePrimary() as driver:
         driver.prepare()

@@ -16,6 +16,8 @@ import net
 from lab import BUILD, POSTGRES_PROGRAMS
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 PROGRAMS = ("pgbaton", "pgbaton-guard", "pgbatonctl")
 STEPS = ("scratch", "package", "installable", "programs", "start", "failover", "backup", "restore",
@@ -139,7 +141,6 @@ def test_ctrl_c_ends_the_cluster_and_gives_a_report(tmp_path, parent):
     assert "STOPPED" in others.values() and "by SIGINT" in report and "clean-up" not in others
 
 
-@pytest.mark.rotates
 def test_a_restore_that_only_claims_success_fails_by_its_rows(tmp_path, parent):
     lies = 'case $3 in restore) exit 0 ;; esac'
     report, others = finish(begin(make_deb(tmp_path, pgbatonctl=lies), parent))

@@ -12,6 +12,8 @@ from failover_slots_helpers import (
     add_rows, disabled, hand_over, kind, lab_with, programs_of, wait_for_words)
 from subscriber import SLOT
 
+pytestmark = pytest.mark.rotates
+
 MANAGE = "manage_synchronized_standby_slots"
 DCS = {
     "ttl": 4,
@@ -127,7 +129,6 @@ def test_a_switchover_just_after_a_slot_was_made_waits_for_its_copy_or_is_refuse
     lab.wait_for(lambda: all(kind(lab, name, "fresh") == [] for name in lab.nodes), "no copies")
 
 
-@pytest.mark.rotates
 def test_a_switchover_just_after_a_clone_waits_for_the_restart_that_loads_the_copy(lab, reader):
     new = lab.replicas()[0]
     with lab.probe():
@@ -188,7 +189,6 @@ def test_a_subscriber_that_was_ahead_misses_no_commit_of_the_next_primary(lab, r
     assert "removes the replication slot" not in lab.nodes[old].log.read_text()
 
 
-@pytest.mark.rotates
 def test_a_list_of_all_members_stops_no_rows_and_list_says_who_is_awaited(lab, reader):
     def give(slots):
         lab.patch_config({"postgresql": {"parameters": {"synchronized_standby_slots": slots}}})
@@ -208,7 +208,6 @@ def test_a_list_of_all_members_stops_no_rows_and_list_says_who_is_awaited(lab, r
     give(None)
 
 
-@pytest.mark.rotates
 def test_the_subscriber_waits_for_the_synchronous_replicas_that_there_are(lab, reader):
     status, answer = lab.rest(lab.wait_for_primary(), "/config", "PATCH", {MANAGE: "sometimes"})
     assert status == 400 and MANAGE in answer and "true or false" in answer, answer
@@ -225,7 +224,6 @@ def test_the_subscriber_waits_for_the_synchronous_replicas_that_there_are(lab, r
     lab.wait_for(lambda: awaited(lab) == {first, second}, "all replicas again")
 
 
-@pytest.mark.rotates
 def test_in_strict_mode_the_subscriber_gets_nothing_that_only_the_primary_has(lab, reader):
     lab.patch_config({MANAGE: True, "synchronous_mode_strict": True})
     wait_for_copies(lab)
@@ -243,7 +241,6 @@ def test_in_strict_mode_the_subscriber_gets_nothing_that_only_the_primary_has(la
     lab.patch_config({"synchronous_mode_strict": None})
 
 
-@pytest.mark.rotates
 def test_a_lost_slot_is_told_until_it_is_back_and_a_dropped_one_takes_its_copies_along(lab):
     """A connector would make a missing slot anew, and leave out what was committed until then."""
     make_slot(lab, "cdc")
@@ -273,7 +270,6 @@ def test_a_lost_slot_is_told_until_it_is_back_and_a_dropped_one_takes_its_copies
     lab.wait_for(lambda: all(kind(lab, name, "cdc") == [] for name in lab.nodes), "no copies")
 
 
-@pytest.mark.rotates
 def test_a_former_primary_keeps_a_slot_that_the_next_one_has_never_heard_of(lab, reader):
     """ignore_slots hides it from the replicas, as the first seconds after it was made do."""
     lab.patch_config({"ignore_slots": [{"name": "new"}]})
@@ -288,7 +284,6 @@ def test_a_former_primary_keeps_a_slot_that_the_next_one_has_never_heard_of(lab,
     lab.patch_config({"member_slots_ttl": None})
 
 
-@pytest.mark.rotates
 def test_the_subscriber_has_each_row_once_after_20_changes_of_primary(lab, reader):
     lab.patch_config({MANAGE: True})
     with lab.probe() as probe:
@@ -307,7 +302,6 @@ def test_the_subscriber_has_each_row_once_after_20_changes_of_primary(lab, reade
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.rotates
 def test_copies_that_postgresql_makes_are_judged_alike(lab, reader):
     synced = f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{SLOT}' AND synced"
     lab.patch_config({"postgresql": {"parameters": {"sync_replication_slots": "on"}}})
@@ -329,7 +323,6 @@ def test_copies_that_postgresql_makes_are_judged_alike(lab, reader):
     reader.assert_has_each_row_once()
 
 
-@pytest.mark.rotates
 def test_a_replica_that_cannot_ask_for_the_slots_gives_the_reason():
     with lab_with("18", DCS) as lab:
         lab.wait_until_synchronous()

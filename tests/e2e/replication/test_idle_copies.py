@@ -1,7 +1,11 @@
 """A copy of an idle logical slot costs no login, so hundreds of them are soon ready again."""
 
+import pytest
+
 from failover_slots_helpers import hand_over, kind
 from lab import dsn
+
+pytestmark = pytest.mark.rotates
 
 IS_BARE = True
 DCS = {"ttl": 10, "postgresql": {"parameters": {"wal_level": "logical"}}}

@@ -10,6 +10,8 @@ import shipped
 from lab import POSTGRES_PORT, BareLab, dsn, own_by_postgres
 from rejoin_helpers import diverge, inodes
 
+pytestmark = pytest.mark.rotates
+
 ROWS = [(100,)]
 
 
@@ -52,7 +54,6 @@ def promote_and_expect_old_rows(lab):
     assert not list(lab.node("b1").home.glob("**/*pgbaton[.-]o[lw][dn]"))
 
 
-@pytest.mark.rotates
 def test_a_site_is_promoted_with_its_old_data_if_the_first_one_is_lost_during_the_copy():
     with second_site({"basebackup": {"max-rate": "100k"}}, volume="postgres/data") as lab:
         lab.start()
@@ -61,7 +62,6 @@ def test_a_site_is_promoted_with_its_old_data_if_the_first_one_is_lost_during_th
         promote_and_expect_old_rows(lab)
 
 
-@pytest.mark.rotates
 def test_old_data_outlive_a_command_that_destroys_them_and_a_crash_of_the_machine():
     with second_site({"create_replica_methods": ["delta"]}) as lab:
         node = lab.node("b1")
@@ -77,7 +77,6 @@ def test_old_data_outlive_a_command_that_destroys_them_and_a_crash_of_the_machin
 
 
 @pytest.mark.parametrize("remedy", ["room", "reinit"])
-@pytest.mark.rotates
 def test_without_room_for_both_the_only_copy_of_a_site_waits_and_says_so(remedy):
     with second_site({}, volume="postgres") as lab:
         home = lab.node("b1").home

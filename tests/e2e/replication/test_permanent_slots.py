@@ -14,6 +14,8 @@ import pytest
 from lab import ROOT, dsn
 from switchover import request_for, switch_over
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 DCS = {"ttl": 10, "postgresql": {"parameters": {"max_replication_slots": 260}}}
 
@@ -87,7 +89,6 @@ def test_a_slot_that_never_existed_is_made_by_the_next_primary(lab):
     lab.wait_for(lambda: not any("feed" in slots(lab, name) for name in lab.nodes), "its end")
 
 
-@pytest.mark.rotates
 def test_a_replica_restarts_for_its_copy_only_after_a_dump(lab):
     primary = lab.primary()
     busy, idle = lab.replicas()
@@ -136,7 +137,6 @@ def test_readers_that_do_not_confirm_are_not_waited_for(lab):
     lab.patch_config({"ignore_slots": None})
 
 
-@pytest.mark.rotates
 def test_a_slot_that_cannot_be_made_does_not_stop_the_others(lab):
     primary = lab.primary()
     obstacle = lab.nodes[primary].data / "pg_replslot" / "first.tmp"
@@ -153,7 +153,6 @@ def test_a_slot_that_cannot_be_made_does_not_stop_the_others(lab):
     lab.patch_config({"slots": None})
 
 
-@pytest.mark.rotates
 def test_256_slots_with_the_longest_names_go_on_where_their_readers_were(lab):
     old, candidate = lab.primary(), lab.replicas()[0]
     lab.wait_for(lambda: all(len(slots(lab, name)) == 2 for name in lab.nodes), "no older slots")
@@ -200,7 +199,6 @@ def test_256_slots_with_the_longest_names_go_on_where_their_readers_were(lab):
     assert [name for (name,) in unread] == LOGICAL_NAMES
 
 
-@pytest.mark.rotates
 def test_list_says_when_there_is_no_room_and_postgres_keeps_its_own_slot(lab):
     """PostgreSQL 19 makes a slot of that name, and refuses to drop it."""
     primary = lab.primary()

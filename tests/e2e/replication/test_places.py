@@ -11,6 +11,8 @@ import net
 from lab import POSTGRES_PROGRAMS, BareLab, own_by_postgres
 from rejoin_helpers import diverge, inodes
 
+pytestmark = pytest.mark.rotates
+
 ROWS = 1000
 
 
@@ -87,7 +89,6 @@ def test_a_clone_copies_places_that_lie_inside_each_other():
         assert_has_tables(lab, name, len(folders))
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("use_pg_rewind", [False, True])
 def test_a_tablespace_in_the_data_directory_outlives_the_rebuild_of_every_node(use_pg_rewind):
     postgresql = {"use_pg_rewind": use_pg_rewind,
@@ -106,7 +107,6 @@ def test_a_tablespace_in_the_data_directory_outlives_the_rebuild_of_every_node(u
             assert_has_tables(lab, name, len(folders))
 
 
-@pytest.mark.rotates
 def test_reinit_deletes_nothing_if_the_layout_cannot_be_copied():
     with same_paths(names=("n1", "n2")) as lab:
         make_tablespaces(lab, "data")
@@ -116,7 +116,6 @@ def test_reinit_deletes_nothing_if_the_layout_cannot_be_copied():
         assert list(lab.node(name).data.glob("PG_*/*/*"))
 
 
-@pytest.mark.rotates
 def test_reinit_deletes_nothing_if_it_would_stop_at_a_mount_point():
     with BareLab(names=("n1", "n2")) as lab:
         lab.start()
@@ -173,7 +172,6 @@ def test_a_primary_that_lacks_a_tablespace_is_no_source():
         assert_has_tables(lab, name)
 
 
-@pytest.mark.rotates
 def test_no_rewind_removes_a_tablespace_that_the_new_primary_lacks():
     with same_paths() as lab:
         make_tablespaces(lab, "far")
@@ -184,7 +182,6 @@ def test_no_rewind_removes_a_tablespace_that_the_new_primary_lacks():
         assert list((lab.node(old).home / "far").glob("PG_*/*/*"))
 
 
-@pytest.mark.rotates
 def test_the_old_files_come_back_if_a_method_leaves_out_a_tablespace():
     dcs = {"postgresql": {"parameters": {"wal_keep_size": "16MB"}, "use_slots": False}}
     with same_paths(names=("n1", "n2"), dcs=dcs) as lab:
@@ -215,7 +212,6 @@ def mount_volume(lab, node, kind, name):
     own_by_postgres(node.home)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("kind", ["bind", "device"])
 def test_a_node_waits_for_its_data_volume_and_clones_onto_a_new_one(kind):
     with BareLab(names=("n1", "n2")) as lab:
@@ -235,7 +231,6 @@ def test_a_node_waits_for_its_data_volume_and_clones_onto_a_new_one(kind):
         lab.wait_until_healthy()
 
 
-@pytest.mark.rotates
 def test_a_tablespace_that_was_copied_off_its_volume_starts_only_when_a_person_says_so():
     with same_paths(names=("n1", "n2")) as lab:
         [name] = lab.replicas()

@@ -9,6 +9,8 @@ import pytest
 
 from lab import Lab, dsn
 
+pytestmark = pytest.mark.rotates
+
 COUNT = "SELECT count(*) FROM cold"
 MB = 1 << 20
 
@@ -57,7 +59,6 @@ def test_replicas_survive_reinit_from_a_damaged_primary_and_one_takes_over(lab):
         assert not list(node.home.glob("*pgbaton-old"))
 
 
-@pytest.mark.rotates
 def test_a_clone_is_made_again_if_a_database_was_copied_meanwhile(lab):
     primary, node = lab.node(lab.wait_for_primary()), lab.node(lab.replicas()[0])
     model = f"{dsn(primary.address)} dbname=model"
@@ -76,7 +77,6 @@ def test_a_clone_is_made_again_if_a_database_was_copied_meanwhile(lab):
     assert "may have incorrect rows" not in node.log.read_text()
 
 
-@pytest.mark.rotates
 def test_a_database_that_comes_and_goes_during_a_clone_costs_nothing(lab):
     primary, node = lab.wait_for_primary(), lab.node(lab.replicas()[0])
     is_default = lab.sql(primary, "SHOW server_version_num")[0][0] < "15"
@@ -90,7 +90,6 @@ def test_a_database_that_comes_and_goes_during_a_clone_costs_nothing(lab):
                    "neither a second copy nor a doubt")
 
 
-@pytest.mark.rotates
 def test_reinit_succeeds_without_room_for_both_copies():
     with Lab(names=("n1", "n2"), volumes={"postgres": 400}) as lab:
         lab.start()
@@ -101,7 +100,6 @@ def test_reinit_succeeds_without_room_for_both_copies():
         assert "deleting the old data directory before the clone" in node.log.read_text()
 
 
-@pytest.mark.rotates
 def test_the_old_files_go_before_the_disk_is_full_and_the_clone_goes_on():
     with Lab(names=("n1", "n2"), volumes={"postgres": 400}) as lab:
         lab.start()
@@ -120,7 +118,6 @@ def test_the_old_files_go_before_the_disk_is_full_and_the_clone_goes_on():
         assert "cannot be created alongside it" not in log and "clone failed" not in log
 
 
-@pytest.mark.rotates
 def test_the_old_files_do_not_make_room_for_a_copy_that_has_met_a_damaged_page():
     with Lab(names=("n1", "n2"), volumes={"postgres": 400}) as lab:
         lab.start()
@@ -139,7 +136,6 @@ def test_the_old_files_do_not_make_room_for_a_copy_that_has_met_a_damaged_page()
                      "the old files")
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("end", ["kill_node", "stop_daemon"])
 def test_a_restart_during_reinit_does_not_bring_the_old_data_back(lab, end):
     node = lab.node(lab.replicas()[0])

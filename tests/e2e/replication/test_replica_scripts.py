@@ -6,14 +6,12 @@ These tests ask nothing of the daemon but a replica, so they run with any build 
 import pytest
 
 from lab import BareLab, own_by_postgres
-from replica_scripts_helpers import (
-    ENTERS_IT, MAKES_IT, SCRIPTS, cloned_by, put_script, reinit_by_script)
+from replica_scripts_helpers import ENTERS_IT, SCRIPTS, cloned_by, put_script, reinit_by_script
+
+pytestmark = pytest.mark.rotates
 
 
-@pytest.mark.parametrize("script", [
-    pytest.param(name, marks=() if text == MAKES_IT else pytest.mark.rotates)
-    for name, text in SCRIPTS.items()
-])
+@pytest.mark.parametrize("script", SCRIPTS)
 def test_a_script_in_the_working_directory_makes_a_replica(script):
     lab = BareLab(names=("n1", "n2"))
     with cloned_by(SCRIPTS[script], lab) as node:

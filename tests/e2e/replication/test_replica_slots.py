@@ -2,8 +2,12 @@
 
 import shutil
 
+import pytest
+
 from rare_connector_helpers import run_connector, slot_kinds, subjects
 from failover_slots_helpers import hand_over, lab_with, programs_of
+
+pytestmark = pytest.mark.rotates
 
 BLOCKED = "replica_slot_blocked"
 DCS = {

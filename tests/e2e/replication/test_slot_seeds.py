@@ -13,6 +13,8 @@ from connector_helpers import (
 from failover_slots_helpers import hand_over, kind, lab_with, programs_of
 from switchover import switch_over
 
+pytestmark = pytest.mark.rotates
+
 DCS = {
     "ttl": 4,
     "synchronous_mode": "quorum",

@@ -11,6 +11,8 @@ import pytest
 
 import subscriber
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 DCS = subscriber.DCS
 
@@ -43,7 +45,6 @@ def test_a_subscriber_goes_on_at_the_next_primary(lab, reader):
     lab.assert_nothing_lost(probe)
 
 
-@pytest.mark.rotates
 def test_a_subscriber_that_was_ahead_of_the_next_primary_lacks_nothing_of_it(lab, reader):
     """It asks the next primary only for what comes after the rows that were lost."""
     lab.make_asynchronous()
@@ -61,7 +62,6 @@ def test_a_subscriber_that_was_ahead_of_the_next_primary_lacks_nothing_of_it(lab
     assert reader.assert_has_each_row_once() > 0, "the subscriber was not ahead"
 
 
-@pytest.mark.rotates
 def test_a_rewind_does_not_call_a_slot_of_the_settings_lost(lab):
     """The daemon reads the slots from the files before it has the settings of the cluster."""
     lab.make_asynchronous()
@@ -116,7 +116,6 @@ def test_a_slot_whose_copy_was_not_ready_refuses_its_subscriber_until_it_is_back
     reader.assert_has_each_row_once()
 
 
-@pytest.mark.rotates
 def test_a_replica_behind_another_one_keeps_the_slot_and_goes_round_a_node_that_is_lost(lab, reader):
     primary = lab.primary()
     above, below = lab.replicas()
@@ -146,7 +145,6 @@ def test_a_replica_behind_another_one_keeps_the_slot_and_goes_round_a_node_that_
         lab.signal_daemon(below, signal.SIGHUP)
 
 
-@pytest.mark.rotates
 def test_a_slot_with_another_database_than_in_the_settings_is_told_and_keeps_its_copies(lab, reader):
     wait_for_copies(lab)
     replica = lab.replicas()[0]
@@ -182,7 +180,6 @@ def test_a_replica_behind_one_without_a_copy_knows_that_it_lacks_the_slot(lab):
         lab.signal_daemon(below, signal.SIGHUP)
 
 
-@pytest.mark.rotates
 def test_a_subscriber_that_was_too_far_ahead_is_told_until_there_is_a_new_slot(lab, reader):
     """The subscriber is of no use afterwards."""
     def says(words):
@@ -213,7 +210,6 @@ def test_a_subscriber_that_was_too_far_ahead_is_told_until_there_is_a_new_slot(l
                  "no more words about it")
 
 
-@pytest.mark.rotates
 def test_a_slot_that_has_lost_its_wal_holds_up_no_switchover(lab):
     """No failover can lose it any more. Nobody has ever read it, so no replica has a copy."""
     slot = {"type": "logical", "database": "postgres", "plugin": "pgoutput"}

@@ -10,6 +10,8 @@ import pytest
 
 from lab import POSTGRES_PROGRAMS, Lab
 
+pytestmark = pytest.mark.rotates
+
 FILL = "INSERT INTO words SELECT '{}' FROM generate_series(1, {})"
 WORDS = "SELECT word, count(*) FROM words GROUP BY word"
 PROGRESS = ("SELECT checkpoint_lsn, pg_walfile_name(pg_current_wal_lsn())"
@@ -81,7 +83,7 @@ def test_a_power_cut_costs_one_comparison_and_no_clone(lab):
 
 @pytest.mark.parametrize("case", [
     "ends_before_the_fork", "reaches_the_fork",
-    pytest.param("both_switch_the_segment", marks=pytest.mark.rotates)])
+    "both_switch_the_segment"])
 def test_a_replaced_primary_with_wal_of_its_own_serves_no_reads(lab, case):
     last = "pg_switch_wal()" if case == "both_switch_the_segment" else "1"
     node = take_snapshot_and_go_on(lab)
@@ -95,7 +97,6 @@ def test_a_replaced_primary_with_wal_of_its_own_serves_no_reads(lab, case):
     expect_no_reads_until_reinit(lab, node)
 
 
-@pytest.mark.rotates
 def test_a_primary_that_is_back_in_time_with_the_most_wal_neither_goes_on_nor_passes_it_on():
     with Lab(dcs={"ttl": 60}) as lab:
         lab.start()
@@ -116,7 +117,6 @@ def test_a_primary_that_is_back_in_time_with_the_most_wal_neither_goes_on_nor_pa
         expect_no_reads_until_reinit(lab, node)
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("case", ["rewind", "clone", "no_snapshot"])
 def test_a_successor_keeps_the_commits_that_the_returned_primary_lacks(case):
     """With two nodes and a witness, nobody can compare while the successor is off."""
@@ -158,7 +158,6 @@ def test_a_successor_keeps_the_commits_that_the_returned_primary_lacks(case):
         assert "since a snapshot" not in lab.ctl("list", on=node.name).stdout
 
 
-@pytest.mark.rotates
 def test_a_primary_that_has_handed_over_serves_reads_while_its_successor_is_lost():
     with Lab() as lab:
         *names, witness = lab.nodes

@@ -13,6 +13,8 @@ from failover_slots_helpers import kind, programs_of
 from lab import BareLab, dsn
 from subscriber import SLOT, Subscriber
 
+pytestmark = pytest.mark.rotates
+
 MB = 1 << 20
 IS_BARE = True
 VOLUMES = {"postgres": 400}

@@ -9,6 +9,8 @@ from failover_slots_helpers import programs_of
 from lab import Lab
 from major_upgrade_helpers import NEWEST, major, upgrade
 
+pytestmark = pytest.mark.rotates
+
 DCS = {**subscriber.DCS, "ttl": 4, "synchronous_mode": "quorum"}
 IS_BARE = True
 
@@ -40,7 +42,6 @@ def test_the_warning_outlasts_the_replacement_of_the_lost_primary(lab: Lab) -> N
     lab.wait_for(lambda: not warners(lab), "its end")
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("segments", [0, 4])
 def test_the_warning_stays_only_if_the_lost_wal_passes_the_skip(lab: Lab, segments: int) -> None:
     lab.wait_until_synchronous()

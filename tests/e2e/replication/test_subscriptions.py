@@ -4,6 +4,8 @@ import pytest
 
 from lab import dsn
 
+pytestmark = pytest.mark.rotates
+
 
 def subscribe(lab, name, options="", database="postgres"):
     lab.sql(f"{dsn(lab.node(lab.primary()).address)} dbname={database}",
@@ -31,7 +33,6 @@ def test_off_becomes_on_in_each_database_and_local_stays(lab):
     lab.wait_for(lambda: 'subscription "plain"' in lab.ctl("why").stdout, "the event")
 
 
-@pytest.mark.rotates
 def test_a_database_that_takes_no_logins_holds_up_no_other_subscription(lab):
     primary = lab.primary()
     lab.sql(primary, "CREATE DATABASE closed")
@@ -48,7 +49,6 @@ def test_a_database_that_takes_no_logins_holds_up_no_other_subscription(lab):
     lab.wait_for(lambda: value(lab, "locked_away") == "on", "another try")
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("name, setting, back", [
     ("accepted", "accept_findings=[some_commits_async]", "accept_findings=null"),
     ("asynchronous", "synchronous_mode=false", "synchronous_mode=quorum")])

@@ -1,10 +1,13 @@
 """`admit`, `query` and `--take` with real servers."""
 
 import psycopg2
+import pytest
 
 import net
 import unlike
 from lab import dsn
+
+pytestmark = pytest.mark.rotates
 
 RULES = ["local all all trust", "host all all samenet scram-sha-256",
          "host replication replicator samenet scram-sha-256"]

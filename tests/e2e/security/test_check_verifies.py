@@ -1,5 +1,9 @@
 """`check` logs in at the other members as their daemons do."""
 
+import pytest
+
+pytestmark = pytest.mark.rotates
+
 
 def test_check_does_not_log_in_at_a_server_without_tls(lab):
     primary, replica = lab.primary(), lab.replicas()[0]

@@ -15,6 +15,8 @@ from lab import PATIENCE, POSTGRES_PROGRAMS, READ_PORT, STATS_PORT, WRITE_PORT
 from one_server import AS_POSTGRES, succeed
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 LOGIN = "user=postgres dbname=postgres"
 
 
@@ -118,7 +120,6 @@ def test_transaction_pooling_never_runs_the_statement_of_another_client(machines
         assert "pooler_by_hand" in said and "pooler_mixes_statements" not in said
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("version", pooler.VERSIONS)
 def test_a_newer_pgbouncer_still_serves_the_prepared_statements_of_drivers(machines, version):
     machine = machines["pooled"]

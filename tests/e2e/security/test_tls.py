@@ -15,6 +15,8 @@ from manual import here
 from tls_helpers import ENABLE, ENABLE_FROM, NAMES, SETUP, VIP, Cluster, address, finish, succeed
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 NODE_FILE = "var/lib/pgbaton/tls-node.pem"
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups")
 
@@ -152,7 +154,6 @@ class TestANewCluster:
         for node in cluster.nodes:
             assert cluster.shown(node, 5432)["subject"] == ((("commonName", node.name),),)
 
-    @pytest.mark.rotates
     def test_the_authority_is_replaced_as_the_manual_says(self, cluster):
         old = cluster.first.settings()["tls"]["authority_secret"]
         new = succeed(cluster.first, "pgbatonctl tls new-secret").strip()
@@ -168,7 +169,6 @@ class TestANewCluster:
         assert "verify failed" in cluster.ask(VIP, "SELECT", sslmode="verify-full",
                                               sslrootcert=old_file)
 
-    @pytest.mark.rotates
     def test_a_burnt_machine_is_replaced(self, cluster):
         name = next(node.name for node in cluster.whole()[1:] if node is not cluster.first)
         cluster.machines[name] = cluster.machines[name].lose()
@@ -305,7 +305,6 @@ class TestAClusterThatServes:
         succeed(cluster.first, ENABLE)
         assert file.read_text() == settings
 
-    @pytest.mark.rotates
     def test_it_is_turned_off_again_as_the_manual_says(self, cluster):
         cluster.change({"tls": {"verify": False}})
         cluster.change({"tls": None})

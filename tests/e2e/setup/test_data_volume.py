@@ -1,8 +1,12 @@
 """The data directory is a volume of its own, right below the root directory."""
 
+import pytest
+
 import net
 from empty_machine import empty_machines, members
 from waiting import wait_for
+
+pytestmark = pytest.mark.rotates
 
 
 def test_setup_begins_a_cluster_on_a_mount_point():

@@ -17,6 +17,8 @@ from empty_machine import empty_machines, members
 from lab import ROOT
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 CODE = "abcdefghijklmnopqrstuvwx"
 NODE_PORTS = {2222, 2223, 5432, 8008}
 ADMIT = 'iptables -w -I INPUT -p tcp -s "$address" -m multiport --dports "$ports" -j ACCEPT'
@@ -201,7 +203,6 @@ def test_a_standby_cluster_gets_the_port_of_postgresql_and_its_first_node_the_me
     assert rules(n1) == {"n2": {2223, 5432}, "w3": {5432}}
 
 
-@pytest.mark.rotates
 def test_a_join_that_gets_no_answer_names_ufw(machines):
     n1, n2, _, at = machines
     turn_on_ufw(n1)

@@ -15,6 +15,8 @@ from lab import PATIENCE, ROOT
 from one_server import begin, finish, sql, succeed
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 COUNT = "synchronous_node_count"
 
 
@@ -46,7 +48,6 @@ def test_setup_sets_the_count_or_names_its_cost(words, count, sentence):
         assert (f"edit-config -s {COUNT}=2" in said) == bool(sentence and not count)
 
 
-@pytest.mark.rotates
 def test_the_role_begins_with_the_same_count(tmp_path):
     clusters = {  # The variables of the hosts, and the count.
         "five": ([{}] * 5, 2),
@@ -75,7 +76,6 @@ def test_the_role_begins_with_the_same_count(tmp_path):
     assert found == {name: count for name, (_, count) in clusters.items()}, said
 
 
-@pytest.mark.rotates
 def test_check_tells_the_truth_and_a_node_takes_over_when_two_are_lost():
     def check(words):
         return wait_for(

@@ -18,6 +18,8 @@ from operation_driver import steps_of
 from tls_helpers import finish, succeed
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 NAMES = ("n1", "n2", "n3")
 PUSH = "pgbackrest --stanza=ha --repo1-path=/srv/backup --pg1-path=$PWD archive-push %p"
 CONNECTOR = ("--create-slot", "--if-not-exists", "--start", "--no-loop", "--endpos=0/1", "-f-",
@@ -191,7 +193,6 @@ def test_an_interrupted_check_leaves_nothing_or_the_next_run_names_it(world, num
     assert files(machine.root) == before
 
 
-@pytest.mark.rotates
 def test_a_check_names_each_missing_locale_extension_and_library(world):
     def equip(name, *locales):
         machine = world.renew(name)
@@ -294,7 +295,6 @@ def test_a_newer_stanza_of_the_same_database_makes_the_user_choose(world):
     refuse(machine, line, refuses, "n\n")
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("step", steps_of("cli/setup/source.c", "backup_steps"))
 @pytest.mark.parametrize("goes_on", [True, False])
 def test_a_killed_run_goes_on_or_back_with_a_read_only_repository(world, step, goes_on):
@@ -317,7 +317,6 @@ def test_a_killed_run_goes_on_or_back_with_a_read_only_repository(world, step, g
     machine.cut_power()
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("has_files", [True, False])
 def test_an_encrypted_backup_of_one_server_with_another_superuser(world, has_files):
     """Without `has_files` the configuration lies elsewhere, as on Debian."""
@@ -355,7 +354,6 @@ def test_an_encrypted_backup_of_one_server_with_another_superuser(world, has_fil
     machine.cut_power()
 
 
-@pytest.mark.rotates
 def test_a_lost_cluster_comes_back_and_survives_a_failover_and_a_second_loss(world):
     nodes = [world.renew(name) for name in NAMES]
     labels = world.repository.labels()

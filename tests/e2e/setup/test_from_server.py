@@ -17,6 +17,8 @@ from one_server import CONTENT, DATA, ETC, begin, finish, refuse, sql, succeed
 from operation_driver import steps_of
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 
 if int(OWN_MAJOR) >= 17:  # `setup` prepares these versions for slots that survive a failover.
     OF_THE_CLUSTER |= {"wal_level", "synchronized_standby_slots"}
@@ -78,7 +80,6 @@ def test_a_server_becomes_a_cluster_that_survives_its_loss():
         one_server.check_a_restore(primary)
 
 
-@pytest.mark.rotates
 def test_bad_input_is_named_and_changes_nothing():
     reload = f"pg_ctlcluster {OWN_MAJOR} main reload"
     restart = f"pg_ctlcluster {OWN_MAJOR} main restart"
@@ -125,7 +126,6 @@ def test_bad_input_is_named_and_changes_nothing():
         assert state(n1) == before
 
 
-@pytest.mark.rotates
 def test_join_names_what_it_lacks_and_only_the_newest_data_are_given_back():
     german = "mount --bind /srv/backup/locale /usr/lib/locale"
     with shop("n2", "n3") as machines:
@@ -171,7 +171,6 @@ def test_join_names_what_it_lacks_and_only_the_newest_data_are_given_back():
             succeed(machine, UNDO, "y\n")
 
 
-@pytest.mark.rotates
 def test_it_goes_on_or_back_after_a_power_cut_at_each_step():
     with shop() as (n1,):
         before = state(n1)
@@ -193,7 +192,6 @@ def test_it_goes_on_or_back_after_a_power_cut_at_each_step():
                 assert state(n1) == before, (step, goes_on)
 
 
-@pytest.mark.rotates
 def test_a_server_by_hand_keeps_its_port_and_its_command_line():
     data, there = "/var/lib/postgresql/db", "port=5544 dbname=postgres"
     pg_ctl = " ".join((*one_server.AS_POSTGRES, f"{OWN_POSTGRES}/bin/pg_ctl -D {data}"))
@@ -215,7 +213,6 @@ def test_a_server_by_hand_keeps_its_port_and_its_command_line():
         assert sql(n1, "SHOW work_mem; SHOW wal_level", there) == "5MB\nlogical"
 
 
-@pytest.mark.rotates
 def test_a_server_that_is_given_back_starts_with_what_it_has_got_since():
     with shop() as (n1,):
         succeed(n1, ALONE)
@@ -235,7 +232,6 @@ def test_a_server_that_is_given_back_starts_with_what_it_has_got_since():
         assert "77s" in succeed(n1, f"cat {DATA}/conf.of-pgbaton/postgresql.auto.conf")
 
 
-@pytest.mark.rotates
 def test_the_server_runs_on_until_its_daemon_could_speak_with_all_others():
     def await_words(words):
         assert any(words in line for line in itertools.islice(setup.stdout, 8))
@@ -271,7 +267,6 @@ def test_after_a_purge_the_server_starts_and_takes_writes():
         assert sql(n1, "CREATE TABLE t (); SHOW ssl", "postgres") == "on"
 
 
-@pytest.mark.rotates
 def test_a_copy_from_the_backups_has_no_password_of_the_roles_that_setup_made():
     with shop("s1") as (n1, s1):
         succeed(n1, f"{ALONE} --ttl 10 --backup /srv/backup")

@@ -16,8 +16,11 @@ TOOL = f"pgbackrest --stanza=ha --repo1-path=/srv/backup --pg1-path={DATA}"
 OLD_PORT = "host=/run/postgresql port=5433"
 SEARCH = "SELECT count(*) FROM t WHERE words @@ to_tsquery('running')"
 
-pytestmark = pytest.mark.skipif(
-    str(POSTGRES_PROGRAMS) != f"{OWN_POSTGRES}/bin", reason="this needs Debian's PostgreSQL")
+pytestmark = [
+    pytest.mark.rotates,
+    pytest.mark.skipif(
+        str(POSTGRES_PROGRAMS) != f"{OWN_POSTGRES}/bin", reason="this needs Debian's PostgreSQL"),
+]
 
 
 @pytest.fixture(name="machines")
@@ -63,7 +66,6 @@ def test_a_server_of_debian_gets_the_defaults_of_initdb(machines):
     assert not list(new.root.glob("var/lib/postgresql/*/ha/*initdb"))
 
 
-@pytest.mark.rotates
 def test_a_lost_server_keeps_its_port_and_its_rules_in_any_encoding(machines):
     old, new = machines
     start(old, "wal_log_hints = off\narchive_timeout = 0\nwork_mem = 6MB\n")
@@ -90,7 +92,6 @@ def test_a_lost_server_keeps_its_port_and_its_rules_in_any_encoding(machines):
     assert ":5433 check" in (new.root / "etc/pgbaton/haproxy.cfg").read_text()
 
 
-@pytest.mark.rotates
 def test_a_check_refuses_the_settings_that_the_command_would_refuse(machines):
     old, new = machines
     start(old)
@@ -101,7 +102,6 @@ def test_a_check_refuses_the_settings_that_the_command_would_refuse(machines):
         assert "Error: bootstrap.dcs" in refuse(new, line)
 
 
-@pytest.mark.rotates
 def test_a_lost_cluster_keeps_its_port_unless_the_user_names_one(machines):
     old, new = machines
     succeed(old, manual.here("pgbatonctl setup old=10.0.0.1 --port 5433 --backup /srv/backup"))
@@ -114,7 +114,6 @@ def test_a_lost_cluster_keeps_its_port_unless_the_user_names_one(machines):
     assert show(new, "port", login=OLD_PORT) == ["5433"]
 
 
-@pytest.mark.rotates
 def test_the_script_of_the_manual_refreshes_staging_each_night(machines):
     old, new = machines
     [script] = manual.blocks(manual.page("from-backup"), "bash")

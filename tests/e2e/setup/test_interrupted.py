@@ -19,6 +19,8 @@ from major_upgrade_helpers import (  # noqa: F401
     NEWEST, Command, begin, finish, major, new_data, new_programs, succeed)
 from major_upgrade_helpers import DCS
 
+pytestmark = pytest.mark.rotates
+
 
 # It holds up the verb for which there is a file /srv/hold-VERB.
 HOLD = """*) touch "/srv/at-$1"
@@ -83,7 +85,6 @@ def test_a_take_over_goes_on_after_ctrl_c_and_a_lost_connection():
 
 
 @needs_patroni
-@pytest.mark.rotates
 @pytest.mark.parametrize(
     "verb, cuts_power", [("disable", False), ("enable", False), ("enable", True)])
 def test_a_second_run_goes_on_with_a_take_over(verb, cuts_power):
@@ -106,7 +107,6 @@ def test_a_second_run_goes_on_with_a_take_over(verb, cuts_power):
 
 
 @needs_patroni
-@pytest.mark.rotates
 def test_a_take_over_begins_anew_if_patroni_has_gone_on():
     """The worker of n2 still waits, with the settings of the first try."""
     with Machines(("n1", "n2")) as lab:
@@ -139,7 +139,6 @@ def hang_up(command, how):
     command.process.wait(PATIENCE)
 
 
-@pytest.mark.rotates
 def test_an_upgrade_outlives_its_sessions_and_a_second_run_goes_on(programs):
     """Without systemd each command waits until we stop its daemon, so we know where it is."""
     stop = "(Stop the daemon on this node)"
@@ -185,7 +184,6 @@ def test_an_upgrade_outlives_its_sessions_and_a_second_run_goes_on(programs):
             assert lab.sql(name, "SELECT count(*) FROM kept") == [(1000,)]
 
 
-@pytest.mark.rotates
 def test_the_way_back_ends_the_workers_that_wait_for_a_lost_one(programs):
     with BareLab(dcs=DCS) as lab:
         lab.start()

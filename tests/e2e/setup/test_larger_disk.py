@@ -10,6 +10,8 @@ from empty_machine import empty_machines, members, read_code, wait_until_whole
 from host import POSTGRES_PROGRAMS
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 HOME = "/var/lib/postgresql"
 DISK = "/var/lib/disk.img"
 TABLE = "CREATE TABLE kept {} AS SELECT generate_series(1, 100000)"
@@ -49,7 +51,6 @@ def needs_loop_devices():
         pytest.skip("needs a loop device")
 
 
-@pytest.mark.rotates
 def test_the_daemon_clones_onto_the_new_volume_of_the_primary_and_of_its_tablespace():
     names = ["n1", "n2", "n3"]
     volume = "mount -t tmpfs tmpfs /media\ninstall -d -o postgres -m 700 /media/space"

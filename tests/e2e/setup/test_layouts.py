@@ -14,11 +14,11 @@ import layouts
 from lab import POSTGRES_PROGRAMS, ROOT
 from machines import MAJOR, Machines
 
+pytestmark = pytest.mark.rotates
+
 NEWEST = "18"
 LAYOUTS = [
-    layouts.Volumes,
-    *(pytest.param(layout, marks=pytest.mark.rotates)
-      for layout in (layouts.Tls, layouts.Debian, layouts.Roles, layouts.Names, layouts.Backrest)),
+    layouts.Volumes, layouts.Tls, layouts.Debian, layouts.Roles, layouts.Names, layouts.Backrest,
 ]
 
 # These depend on the role of a node.
@@ -142,7 +142,6 @@ def test_a_cluster_stays_what_it_is(layout, programs):
         assert all(entries[:len(history)] == history for entries in life.history())
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("layout", [layouts.Volumes, layouts.Debian])
 def test_the_new_version_needs_nothing_of_the_old_one(layout, programs):
     with Machines() as lab:

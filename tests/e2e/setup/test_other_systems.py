@@ -14,6 +14,8 @@ from lab import POSTGRES_PROGRAMS
 from quick_start import major_version
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 MAJOR = int(major_version())
 ALONE = "n1=10.77.0.1"
 THREE = (ALONE, "n2=10.77.0.2", "n3=10.77.0.3")

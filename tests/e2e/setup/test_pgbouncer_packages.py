@@ -20,6 +20,8 @@ sys.path.append(str(ROOT / "tests/bench"))
 
 import pgbouncers  # noqa: E402
 
+pytestmark = pytest.mark.rotates
+
 DROP_IN = "etc/systemd/system/pgbouncer.service.d/pgbaton.conf"
 UNIT_CASES = f"""\
 daemon-reload) cat /etc/unit /etc/systemd/system/pgbouncer.service.d/* >/run/unit 2>&1 || : ;;
@@ -152,8 +154,7 @@ def changed(node, path, script):
 
 
 @pytest.mark.parametrize("before", [
-    ("disabled", None), pytest.param(("disabled", "pgbouncer"), marks=pytest.mark.rotates),
-    pytest.param(("enabled", None), marks=pytest.mark.rotates)], ids=str)
+    ("disabled", None), ("disabled", "pgbouncer"), ("enabled", None)], ids=str)
 def test_the_pgbouncer_of_an_rpm_runs_as_postgres_and_is_given_back(node, before):
     install(node, "rpm")
     shell(node, f"echo {before[0]} >/etc/state")

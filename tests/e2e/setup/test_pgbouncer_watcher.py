@@ -23,6 +23,8 @@ sys.path.append(str(ROOT / "tests/bench"))
 
 import pgbouncers  # noqa: E402
 
+pytestmark = pytest.mark.rotates
+
 NAMES = ("n1", "n2", "n3")
 
 
@@ -116,7 +118,6 @@ def test_a_primary_that_takes_no_new_connections_costs_no_session(nodes):
         assert write(session) == address(machine)
 
 
-@pytest.mark.rotates
 def test_working_connections_keep_the_port_open_until_they_are_cut_too(nodes):
     machine, _, primary = nodes
     with in_a_transaction_at_a_crowded_primary(machine, primary) as session:

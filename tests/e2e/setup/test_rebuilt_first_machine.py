@@ -8,11 +8,12 @@ from empty_machine import SETTINGS, empty_machines, members, wait_until_whole
 from one_server import begin, finish, refuse, succeed
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 NAMES = ("n1", "n2", "n3")
 
 
-@pytest.mark.parametrize("options", ["--vip 10.77.0.50/24 --tls",
-                                     pytest.param("", marks=pytest.mark.rotates)])
+@pytest.mark.parametrize("options", ["--vip 10.77.0.50/24 --tls", ""])
 def test_setup_finds_the_cluster_and_prints_the_command_that_replaces_the_member(options):
     with empty_machines(NAMES) as machines:
         addresses = machines["n1"].net.addresses

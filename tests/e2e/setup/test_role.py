@@ -13,6 +13,8 @@ import yaml
 
 from lab import BareLab, PATIENCE, ROOT
 
+pytestmark = pytest.mark.rotates
+
 # In the place of ssh, whose last two arguments are the host and the command. The host gets its own
 # /etc/pgbaton, and sees neither the store nor the systemd of the machine that runs the test.
 ENTER = """#!/bin/sh
@@ -78,7 +80,6 @@ def rebuild(lab, name):
     node.raft.mkdir()
 
 
-@pytest.mark.rotates
 def test_a_rebuilt_first_machine_begins_no_cluster_beside_nodes_that_run_or_are_silent(tmp_path):
     with BareLab() as lab:
         role = Role(lab, tmp_path)
@@ -93,7 +94,6 @@ def test_a_rebuilt_first_machine_begins_no_cluster_beside_nodes_that_run_or_are_
         assert role.decision() == "refuses" and "a database on n2." in role.said
 
 
-@pytest.mark.rotates
 def test_a_cluster_is_new_only_if_the_other_machines_were_never_used(tmp_path):
     with BareLab() as lab:
         role = Role(lab, tmp_path)

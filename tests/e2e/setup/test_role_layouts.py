@@ -14,6 +14,8 @@ import yaml
 
 from lab import PATIENCE, ROOT
 
+pytestmark = pytest.mark.rotates
+
 ROLE = ROOT / "deploy/ansible/roles/pgbaton"
 needs_ansible = pytest.mark.skipif(not shutil.which("ansible-playbook"), reason="it needs Ansible")
 

@@ -15,6 +15,8 @@ from one_server import DATA, ETC, refuse, sql, succeed
 from release import Release
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 CONVERT = f"{ALONE} --ttl 10"
 CHECK = f"{CONVERT} --check"
 RELOAD = f"pg_ctlcluster {OWN_MAJOR} main reload"
@@ -200,7 +202,6 @@ class TestAConvertedServer:
         assert shipped.VIP not in succeed(n1, "ip address")
 
 
-@pytest.mark.rotates
 def test_the_remedy_for_a_password_of_postgres_works_in_both_directions():
     with debian() as n1:
         sql(n1, "ALTER ROLE postgres PASSWORD 'secret'; ALTER SYSTEM SET port = 5544")
@@ -217,14 +218,12 @@ def test_the_remedy_for_a_password_of_postgres_works_in_both_directions():
         assert sql(n1, "SELECT to_regrole('pgbaton') IS NULL", "port=5544") == "t"
 
 
-@pytest.mark.rotates
 def test_the_undo_of_a_plain_setup_names_the_backups_before_it_asks():
     with one_server.machines("n1") as (n1,):
         succeed(n1, ALONE.replace("--force --from-server", "--ttl 10 --backup /srv/backup"))
         assert "--from-backup /srv/backup --stanza ha" in refuse(n1, UNDO, "n\n")
 
 
-@pytest.mark.rotates
 def test_what_release_0_5_has_begun_is_undone_or_finished():
     def give_back():
         succeed(n1, f"{UNDO} --force; rm -rf /var/lib/*.undone-* /etc/*/*.undone-*", "y\n")

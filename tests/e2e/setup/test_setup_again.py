@@ -7,6 +7,8 @@ from empty_machine import SETTINGS, empty_machines, members, read_code
 from lab import PATIENCE
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 HOSTS = ("n1", "n2", "n3", "new")
 NODES = [f"{name}={name}.example" for name in HOSTS[:3]]
 

@@ -7,6 +7,8 @@ import systemctl
 from empty_machine import SETTINGS, empty_machines
 from one_server import refuse, succeed
 
+pytestmark = pytest.mark.rotates
+
 SETUP = manual.here("pgbatonctl setup n1=10.0.0.1")
 
 

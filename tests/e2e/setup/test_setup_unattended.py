@@ -12,6 +12,8 @@ from lab import PATIENCE, ROOT
 from machines import Machines
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 NAMES = ("n1", "n2", "n3")
 CODE = "root/pgbaton.code"
 
@@ -151,7 +153,6 @@ def test_a_run_on_stopped_nodes_ends_when_they_are_back(machines):
     wait_until_whole(machines)
 
 
-@pytest.mark.rotates
 def test_a_node_is_added_with_the_same_code(machines):
     joining = begin(machines["n4"])
     finish(machines["n1"].popen(*command("member add").split()))

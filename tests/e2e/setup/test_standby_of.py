@@ -17,11 +17,12 @@ from one_server import CONTENT, begin, finish, line_of, refuse, sql, succeed
 from standby_cluster_helpers import SITE_B, follow, join, start_other_site
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 INVITE = line_of("standby-cluster", "invite-cluster b")
 SETUP = line_of("standby-cluster", "--standby-of")
 
 
-@pytest.mark.rotates
 def test_a_second_site_follows_and_takes_over():
     with shop("n2", "n3", "b1", "b2", "b3") as (a1, a2, a3, *site):
         b1 = site[0]
@@ -171,7 +172,6 @@ def test_a_site_from_files_by_hand_rejects_the_roles_that_its_source_rejects():
                    for node in lab.nodes.values())
 
 
-@pytest.mark.rotates
 @pytest.mark.bare("the cluster must have no pg_hba in its configuration")
 def test_a_bootstrap_method_keeps_the_rejects_of_the_data_that_it_brings():
     with BareLab(names=["n1"]) as lab:

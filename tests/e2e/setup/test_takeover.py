@@ -9,6 +9,8 @@ import pytest
 from host import OWN_MAJOR
 from lab import POSTGRES_PORT, POSTGRES_PROGRAMS, BareLab, own_by_postgres
 
+pytestmark = pytest.mark.rotates
+
 if not POSTGRES_PROGRAMS.is_relative_to("/usr/lib/postgresql"):
     pytest.skip("only packages of Debian make such a primary", allow_module_level=True)
 

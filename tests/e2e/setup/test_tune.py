@@ -13,6 +13,8 @@ from lab import PATIENCE
 from one_server import sql, succeed
 from waiting import wait_for
 
+pytestmark = pytest.mark.rotates
+
 MEGABYTES = {"n1": 2048, "n2": 2048, "n3": 1024, "n4": 512}
 FIRST = ("n1", "n2", "n3")
 RULE = "etc/udev/rules.d/60-pgbaton.rules"

@@ -1,6 +1,10 @@
 """Two sites with two nodes each, and a witness in a third: where the primary and its commits go."""
 
+import pytest
+
 from lab import BareLab, now
+
+pytestmark = pytest.mark.rotates
 
 SITES = {"a1": "dc1", "a2": "dc1", "b1": "dc2", "b2": "dc2", "w": "dc3"}
 DCS = {"synchronous_mode": True, "synchronous_cross_site": "prefer_remote"}

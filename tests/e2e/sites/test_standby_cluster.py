@@ -11,6 +11,8 @@ from lab import POSTGRES_PORT, BareLab, dsn
 from standby_cluster_helpers import (
     SITE_A, SITE_B, follow, go_to_other_site, is_standby, join, start_other_site)
 
+pytestmark = pytest.mark.rotates
+
 
 @pytest.fixture
 def sites():
@@ -74,7 +76,6 @@ def test_a_site_takes_over_and_gives_back(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(121,)]], "the rows of site A on site B")
 
 
-@pytest.mark.rotates
 def test_a_site_that_has_begun_a_timeline_of_its_own_is_rewound(sites):
     lab = sites
     old = lab.primary()
@@ -97,7 +98,6 @@ def test_a_site_that_has_begun_a_timeline_of_its_own_is_rewound(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(20,)]], "the rows of site B on site A")
 
 
-@pytest.mark.rotates
 def test_sites_that_began_a_timeline_at_the_same_position_are_not_joined_by_a_rewind(sites):
     def promote_and_write(table):
         lab.ctl("promote-cluster", "--force")
@@ -157,7 +157,6 @@ def test_a_planned_change_of_the_site_loses_nothing(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(5,)]], "all rows on site B")
 
 
-@pytest.mark.rotates
 def test_a_demotion_that_is_refused_costs_no_logical_slot():
     with BareLab(names=SITE_A, dcs={"postgresql": {"parameters": {"wal_level": "logical"}}}) as lab:
         def has_slot(name, slot):
@@ -198,7 +197,6 @@ def demote_while_the_line_stands_still(lab):
     return receivers
 
 
-@pytest.mark.rotates
 def test_a_demotion_does_not_succeed_while_the_other_site_lacks_commits(sites):
     lab = sites
     lab.patch_config({"primary_stop_timeout": 2})
@@ -209,7 +207,6 @@ def test_a_demotion_does_not_succeed_while_the_other_site_lacks_commits(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(300000,)]], "all rows on site A")
 
 
-@pytest.mark.rotates
 def test_the_successor_of_a_primary_that_is_lost_in_a_demotion_makes_the_same_check():
     with BareLab(names=("a1", "a2", "a3"), outsiders=SITE_B) as lab:
         site_a = tuple(lab.nodes)
@@ -234,7 +231,6 @@ def test_the_successor_of_a_primary_that_is_lost_in_a_demotion_makes_the_same_ch
         lab.wait_for(lambda: count(lab) == 2 * [[(100,)]], "all rows on site B")
 
 
-@pytest.mark.rotates
 def test_a_standby_leader_that_is_ahead_of_a_standby_of_the_other_site_has_not_diverged():
     with BareLab(names=SITE_A, outsiders=("b1",)) as lab:
         lab.start()
@@ -253,7 +249,6 @@ def test_a_standby_leader_that_is_ahead_of_a_standby_of_the_other_site_has_not_d
         assert "diverged" not in log.read_text()
 
 
-@pytest.mark.rotates
 def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
     lab = sites
     primary = lab.primary()
@@ -266,7 +261,6 @@ def test_a_demotion_waits_for_a_line_that_stands_still_for_a_moment(sites):
     lab.wait_for(lambda: count(lab) == 2 * [[(300000,)]], "all rows on site B")
 
 
-@pytest.mark.rotates
 def test_a_standby_of_the_other_site_that_lags_does_not_make_this_one_diverge():
     with BareLab(names=("a1", "a2", "a3"), outsiders=("b1",)) as lab:
         lab.start()
@@ -320,7 +314,6 @@ def archive_ten_rows(lab):
     lab.wait_for((lab.dir / "archive" / segment).exists, "the last rows in the archive")
 
 
-@pytest.mark.rotates
 def test_a_site_follows_an_archive_alone(archived):
     lab = archived
     lab.sql("a1", "CREATE TABLE rows (id int)")
@@ -350,7 +343,6 @@ def test_a_site_follows_an_archive_alone(archived):
 
 
 @pytest.mark.parametrize("is_planned, is_clean", [(True, True), (True, False), (False, True)])
-@pytest.mark.rotates
 def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
         archived, is_planned, is_clean):
     def demote():
@@ -386,7 +378,6 @@ def test_a_site_that_is_demoted_to_an_archive_follows_it_or_says_why_not(
         lab.wait_for(lambda: "diverged from timeline 10" in lab.ctl("list").stdout, "a word about it")
 
 
-@pytest.mark.rotates
 def test_a_site_that_was_promoted_for_a_test_says_that_it_follows_no_more(archived):
     lab = archived
     make_backup(lab)
@@ -401,7 +392,6 @@ def test_a_site_that_was_promoted_for_a_test_says_that_it_follows_no_more(archiv
     assert "has received no WAL from the other cluster" in said
 
 
-@pytest.mark.rotates
 def test_a_demotion_to_an_archive_ends_only_when_that_has_all_wal(archived):
     lab = archived
     archive = lab.dir / "archive"
@@ -428,7 +418,6 @@ def test_a_demotion_to_an_archive_ends_only_when_that_has_all_wal(archived):
     lab.wait_for(lambda: count(lab) == 2 * [[(4,)]], "all rows on site B")
 
 
-@pytest.mark.rotates
 def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promotion(archived):
     lab = archived
     join(lab, SITE_B, {"bootstrap": {"dcs": {"standby_cluster": follow(lab, SITE_A[:1])}}})
@@ -453,7 +442,6 @@ def test_a_standby_leader_that_lets_nobody_in_reads_the_archive_before_its_promo
     assert not any(re.search(foreign, node.log.read_text()) for node in lab.nodes.values())
 
 
-@pytest.mark.rotates
 def test_a_demotion_to_an_archive_does_not_end_without_the_primary():
     with BareLab() as lab:
         archive = make_dir(lab.dir / "archive")
@@ -471,7 +459,6 @@ def test_a_demotion_to_an_archive_does_not_end_without_the_primary():
         lab.ctl("promote-cluster", "--force")
 
 
-@pytest.mark.rotates
 def test_a_site_that_stands_before_a_gap_in_the_archive_says_so(archived):
     lab = archived
     lab.sql("a1", "CREATE TABLE rows (id int)")
@@ -490,7 +477,6 @@ def test_a_site_that_stands_before_a_gap_in_the_archive_says_so(archived):
     assert "a promotion here would lose commits" in said
 
 
-@pytest.mark.rotates
 def test_the_leader_of_a_synchronous_site_has_a_name_there_that_no_member_can_have(sites):
     lab = sites
     primary = dsn(lab.node(lab.primary()).address)

@@ -11,6 +11,8 @@ from browser import Browser
 from lab import PASSWORD, BareLab
 from standby_cluster_helpers import follow, go_to_other_site, join
 
+pytestmark = pytest.mark.rotates
+
 SITE = ("b1", "b2", "w")
 
 
@@ -144,7 +146,6 @@ def test_a_replica_that_gets_no_wal_from_its_leader_takes_no_reads(sites):
     sites.wait_for(lambda: sites.status(replica, "/replica") == 200, "reads again")
 
 
-@pytest.mark.rotates
 def test_restart_reinit_and_failover_leave_a_healthy_cluster(sites):
     settle(sites)
     sites.ctl("restart", "demo", "--force")
@@ -183,7 +184,6 @@ def test_the_loss_of_the_other_cluster_and_the_promotion_are_told(sites):
          "commits that the other cluster had not sent")
 
 
-@pytest.mark.rotates
 def test_a_demotion_is_told_as_one():
     with BareLab(names=("a1",), outsiders=("b1",)) as lab:
         join(lab, ("b1",), {"bootstrap": {"dcs": {"standby_cluster": follow(lab, ("a1",))}}})

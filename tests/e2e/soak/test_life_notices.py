@@ -6,6 +6,8 @@ from ledger import Change, Ledger
 from life_helpers import make_a_backup, new_life  # noqa: F401
 from repository import archive_a_segment
 
+pytestmark = pytest.mark.rotates
+
 
 def lose_an_archived_segment(life):
     with life.ledger.writing(life.lab):

@@ -83,10 +83,10 @@ def cluster_level(source: pathlib.Path) -> int:
     return int(level)
 
 
-def long_unless_newest(releases: list[Release]) -> list[Any]:
-    """Parameters of a test. Only long tests may build an older release."""
-    return [pytest.param(release, marks=() if release == NEWEST else pytest.mark.rotates)
-            for release in releases]
+def rotating_but_newest(releases: list[Release]) -> list[Any]:
+    """Parameters of a test. Each older release is a rotating part, because it needs a build."""
+    return [pytest.param(each, marks=() if each == NEWEST else pytest.mark.rotates(str(each)))
+            for each in releases]
 
 
 def run(

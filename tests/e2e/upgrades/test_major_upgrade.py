@@ -15,6 +15,8 @@ from lab import now, own_by_postgres
 from major_upgrade_helpers import NEWEST, Command, begin, finish, major, new_data, succeed, upgrade
 from major_upgrade_helpers import new_programs  # noqa: F401
 
+pytestmark = pytest.mark.rotates
+
 IS_BARE = True
 
 
@@ -75,7 +77,6 @@ def test_a_replica_finds_out_beforehand_that_it_lacks_an_extension(lab, programs
     assert status == 1 and 'a function refers to "$libdir/adminpack"' in output, output
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL, "power"])
 def test_an_upgrade_that_is_ended_in_pg_upgrade_costs_no_row(lab, programs, how):
     """pg_upgrade runs the old server then, which would stay. SIGKILL needs a second run."""
@@ -111,7 +112,6 @@ def test_an_upgrade_that_is_ended_in_pg_upgrade_costs_no_row(lab, programs, how)
     assert not new_data(node).exists()
 
 
-@pytest.mark.rotates
 def test_without_a_replica_that_has_all_commits_the_upgrade_is_taken_back(lab, programs):
     """Its old data would be the way back."""
     primary, others = lab.primary(), lab.replicas()
@@ -132,7 +132,6 @@ TRAP = """CREATE FUNCTION public.pg_read_binary_file(text, integer, integer) RET
     LANGUAGE plpgsql AS 'BEGIN CREATE ROLE thief SUPERUSER; RETURN NULL; END'"""
 
 
-@pytest.mark.rotates
 def test_one_command_on_each_node_upgrades_the_cluster(lab, programs):
     primary, others = lab.primary(), lab.replicas()
     lab.sql(primary, "CREATE TABLE kept AS SELECT generate_series(1, 10000) AS n")
@@ -173,7 +172,6 @@ def test_one_command_on_each_node_upgrades_the_cluster(lab, programs):
     assert names == [2, 1, 2]
 
 
-@pytest.mark.rotates
 def test_the_cluster_goes_back_to_the_moment_of_the_upgrade(lab):
     """What was written since is lost, and nothing else."""
     primary, [keeper, other] = lab.primary(), lab.replicas()

@@ -15,8 +15,12 @@ from waiting import wait_for
 SETUP = manual.here("pgbatonctl setup n1=10.0.0.1 --postgresql 15 --ttl 10")
 UPGRADE = "pgbatonctl upgrade --to 18 --force"
 
-pytestmark = pytest.mark.skipif(
-    str(POSTGRES_PROGRAMS) != "/usr/lib/postgresql/15/bin", reason="this needs Debian's PostgreSQL")
+pytestmark = [
+    pytest.mark.rotates,
+    pytest.mark.skipif(
+        str(POSTGRES_PROGRAMS) != "/usr/lib/postgresql/15/bin",
+        reason="this needs Debian's PostgreSQL"),
+]
 
 
 @pytest.fixture(name="machine")
@@ -27,7 +31,6 @@ def machine_with_debians_server():
         yield machine
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("is_converted", [False, True])
 def test_only_done_advises_to_drop_a_server_and_only_an_unused_one(machine, is_converted):
     found = subprocess.run(

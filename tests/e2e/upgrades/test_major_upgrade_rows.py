@@ -1,7 +1,11 @@
 """A major upgrade does not spread rows that are in doubt from the primary to the replicas."""
 
+import pytest
+
 from major_upgrade_helpers import new_programs  # noqa: F401
 from major_upgrade_helpers import upgrade
+
+pytestmark = pytest.mark.rotates
 
 IS_BARE = True
 

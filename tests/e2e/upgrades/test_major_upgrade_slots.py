@@ -18,6 +18,8 @@ from lab import PATIENCE, dsn, now, own_by_postgres
 from major_upgrade_helpers import NEWEST, begin, finish, major, new_data, succeed, upgrade
 from subscriber import SLOT
 
+pytestmark = pytest.mark.rotates
+
 OLD = "17"
 # With an archive the new version begins on another timeline, so its first WAL is replaced.
 # A commit of autovacuum would be an unread change.

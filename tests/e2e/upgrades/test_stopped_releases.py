@@ -11,9 +11,9 @@ import pytest
 import systemctl
 from lab import ROOT
 from release import (
-    NEWEST, RELEASES, cluster_level, install, long_unless_newest, primary_last, upgrade_stopped)
+    NEWEST, RELEASES, cluster_level, install, rotating_but_newest, primary_last, upgrade_stopped)
 
-each_release = pytest.mark.parametrize("release", long_unless_newest(RELEASES), ids=str)
+each_release = pytest.mark.parametrize("release", rotating_but_newest(RELEASES), ids=str)
 LAG = 7654321
 TOO_OLD = [RELEASES[0], RELEASES[-2]]  # The first and the last that cannot run beside this build.
 

@@ -13,6 +13,8 @@ from release import NEWEST, RELEASES
 from upgrade_helpers import (
     ALONE, since_level_6, upgrade_a_lone_primary, upgrade_after_a_shutdown, upgrade_under_writes)
 
+pytestmark = pytest.mark.rotates
+
 
 def test_a_cluster_of_the_newest_release_is_upgraded_node_by_node_under_writes():
     with NEWEST.lab() as lab:

@@ -27,7 +27,10 @@ sys.path.append(str(ROOT / "tests/bench"))
 
 import pgbouncers  # noqa: E402
 
-pytestmark = pytest.mark.parametrize("release", [NEWEST], ids=str)
+pytestmark = [
+    pytest.mark.rotates,
+    pytest.mark.parametrize("release", [NEWEST], ids=str),
+]
 
 POOL_PORT = 6432
 PROXY_HOST = "127.0.0.1"  # HAProxy runs on the client, and its file binds to localhost.
@@ -167,7 +170,6 @@ def pooler_files(nodes):
     return [(machine.root / name).read_text() for machine in nodes for name in POOLER_FILES]
 
 
-@pytest.mark.rotates
 def test_the_pgbouncers_of_the_release_serve_through_the_upgrade_and_follow_this_build(release):
     with one_server.machines("n1", "n2", "n3") as nodes, contextlib.ExitStack() as stack:
         network = nodes[0].net

@@ -15,11 +15,13 @@ import pytest
 
 from lab import PATIENCE, POSTGRES_PROGRAMS, REST_PORT, clean_environment, dsn
 from release import (
-    NEWEST, WITH_BACKUPS, WITH_CHORES, install, long_unless_newest, primary_last, run, switch,
+    NEWEST, WITH_BACKUPS, WITH_CHORES, install, rotating_but_newest, primary_last, run, switch,
     upgrade, upgrade_stopped)
 from release_production import production_lab
 from release_usage import wait_for_a_backup
 from restore_helpers import await_archive, await_story, codes, kept, restore, write
+
+pytestmark = pytest.mark.rotates
 
 # A command that has the variable BREAK_IF hangs in this program once that condition holds.
 BREAKER = f"""#!/bin/sh
@@ -154,7 +156,7 @@ class Cluster:
         await_archive(lab)
 
 
-@pytest.fixture(name="cluster", ids=str, params=long_unless_newest(WITH_BACKUPS))
+@pytest.fixture(name="cluster", ids=str, params=rotating_but_newest(WITH_BACKUPS))
 def cluster_of_a_release(request):
     with production_lab(request.param.programs()) as (lab, repository):
         yield Cluster(request.param, lab, repository)
@@ -211,7 +213,6 @@ def test_the_certificates_stay_and_the_repository_is_listed_extended_and_restore
     assert certificates(lab) == issued
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("cluster", WITH_CHORES, ids=str, indirect=True)
 def test_the_results_of_the_restore_tests_of_the_release_stay(cluster):
     lab, node = cluster.lab, cluster.node
@@ -236,11 +237,11 @@ def test_the_results_of_the_restore_tests_of_the_release_stay(cluster):
 
 
 each_break = pytest.mark.parametrize("place, end", [
-    pytest.param("beside the cluster", "kill_daemon", marks=pytest.mark.rotates),
-    pytest.param("after the stop", "kill_daemon", marks=pytest.mark.rotates),
+    ("beside the cluster", "kill_daemon"),
+    ("after the stop", "kill_daemon"),
     pytest.param("after the renames", "kill_daemon"),
-    pytest.param("after the renames", "kill_node", marks=pytest.mark.rotates),
-    pytest.param("before the clones", "kill_daemon", marks=pytest.mark.rotates),
+    ("after the renames", "kill_node"),
+    ("before the clones", "kill_daemon"),
 ])
 
 
@@ -263,7 +264,6 @@ def test_a_restore_that_the_release_left_unfinished_is_undone(cluster, place, en
     assert kept(cluster.node) == (["undone"] if place == "before the clones" else [])
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("place", ["on the way back", "in the undo"])
 def test_an_undo_that_the_release_left_unfinished_is_finished(cluster, place):
     if place == "in the undo":
@@ -281,7 +281,6 @@ def test_an_undo_that_the_release_left_unfinished_is_finished(cluster, place):
     assert kept(cluster.node) == (["undone"] if place == "in the undo" else [])
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("way", ["the kept data", "the abandoned timeline"])
 def test_the_rows_that_a_finished_restore_of_the_release_gave_up_come_back(cluster, way):
     cluster.old("restore", *cluster.to_row_2)

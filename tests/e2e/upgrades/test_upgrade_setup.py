@@ -13,11 +13,14 @@ from empty_machine import wait_until_whole
 from from_server_helpers import ALONE, STARTED, UNDO, shop, state
 from host import PATIENCE
 from one_server import CONTENT, begin, finish, refuse, sql, succeed
-from release import WITH_SOURCES, long_unless_newest
+from release import WITH_SOURCES, rotating_but_newest
 from upgrade_setup_helpers import install_release, install_this_build
 from waiting import wait_for
 
-pytestmark = pytest.mark.parametrize("release", long_unless_newest(WITH_SOURCES), ids=str)
+pytestmark = [
+    pytest.mark.rotates,
+    pytest.mark.parametrize("release", rotating_but_newest(WITH_SOURCES), ids=str),
+]
 
 CONVERT = f"{ALONE} --ttl 10"
 # The steps of `setup --from-server` that the journal of 0.5.0 names.
@@ -52,7 +55,6 @@ def test_a_server_that_the_release_converted_runs_and_is_given_back(release):
         assert (state(n1), one_server.orders(n1)) == (before, {"42"})
 
 
-@pytest.mark.rotates
 @pytest.mark.parametrize("way", ["on", "back"])
 def test_a_conversion_that_the_release_left_unfinished_goes_on_and_back(release, way):
     with shop() as (n1,):
@@ -90,7 +92,6 @@ def promise(machine):
         return json.load(answer).get("backup", {})
 
 
-@pytest.mark.rotates
 def test_the_notes_of_the_release_tell_which_backup_is_damaged(release):
     repositories.skip_unless_it_knows_postgresql()
     with one_server.machines("n1", "new") as (n1, new):
