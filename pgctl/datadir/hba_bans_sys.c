@@ -9,8 +9,11 @@
 #include "pgfiles/hba_overlap.h"
 
 #define ADDED_ON  " # added on "
-#define BELOW     ", below: "
+#define BELOW     " # below: "
+#define ABOVE     " # above: "
 #define LINE_SIZE (HBA_BAN_BYTES + 1)
+
+#define EXCEPTIONS_MAX 16 /* For each ban, so that many bans do not fill the configuration. */
 
 /* For a file that is the user's own. The user writes the first into the comment of a reject. */
 #define LOCAL_MARK  "this node only"
@@ -84,6 +87,12 @@ static bool admits(const struct item *item)
     return item->rule.kind == HBA_KIND_RULE && !hba_rule_rejects(&item->rule);
 }
 
+static bool may_admit(const struct item *item, const struct hba_rule *ban)
+{
+    return item->rule.kind == HBA_KIND_INCLUDE ||
+           (admits(item) && hba_rules_overlap(&item->rule, ban) != HBA_APART);
+}
+
 static bool is_utf8(struct hba_span span)
 {
     return u8_check((const uint8_t *)span.text, span.length) == NULL;
@@ -108,14 +117,16 @@ static const char *comment_of(const struct item *ban)
     return &ban->rule.line.text[ban->rule.line.length];
 }
 
-/* The id of the rule above it; 0: it comes first. */
-static uint64_t read_anchor(const struct item *ban)
+/* Reads the rule after the next `mark`, and moves `*at` to it. False if there is none. */
+static bool take_anchor(const char **at, const char *mark, uint32_t major, struct hba_rule *rule)
 {
-    const char *below = strstr(comment_of(ban), BELOW);
+    const char *found = strstr(*at, mark);
 
-    return below == NULL
-               ? 0
-               : hba_file_rule_id(hba_first_line(&below[strlen(BELOW)], ban->rule.line.major).span);
+    if (found != NULL) {
+        *at = &found[strlen(mark)];
+        *rule = hba_rule_of(*at, major);
+    }
+    return found != NULL;
 }
 
 /* A line with LOCAL_MARK has no id, so it is never taken for a ban. */
@@ -212,19 +223,77 @@ static bool add_safe_roles(
 
 /* --- The file of each node. --- */
 
-/* The place of the rule that the ban follows, plus 1. That rule may have got another method. */
-static size_t find_place(const struct list *rules, const struct item *ban)
+/* The place of a rule that a ban names, or HBA_NOWHERE. It may have got another type or method. */
+static size_t find_anchor(const struct list *rules, const struct hba_rule *anchor)
 {
-    const uint64_t anchor = read_anchor(ban);
-    const struct hba_ids akin = hba_ids_akin(&rules->ids, anchor);
-    size_t at = hba_ids_find(&rules->ids, anchor);
+    const uint64_t id = hba_file_rule_id(anchor->line);
+    const struct hba_ids akin = hba_ids_akin(&rules->ids, id);
+    size_t at = hba_ids_find(&rules->ids, id);
 
-    for (size_t i = 0; anchor != 0 && !has(&rules->ids, anchor) && i < akin.count; i++) {
+    for (size_t i = 0; !has(&rules->ids, id) && i < akin.count; i++) {
         if (akin.items[i].at < at && admits(&rules->items[akin.items[i].at])) {
             at = akin.items[i].at;
         }
     }
-    return at == HBA_NOWHERE ? 0 : at + 1;
+    return at;
+}
+
+static bool is_for_users_of(const struct item *item, const struct hba_rule *rules, size_t count)
+{
+    for (size_t i = 0; admits(item) && i < count; i++) {
+        if (hba_words_equal(item->rule.users, rules[i].users)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct place {
+    size_t at; /* The number of rules above the ban. */
+    /* The nearest exception is missing, and names roles. A rule for all roles is rarely meant as an
+     * exception, and often has an address that differs on each node. */
+    bool lacks_exception;
+};
+
+/* A ban follows the exceptions that remain, and the rules that replace the others. Those come next,
+ * are for the same roles, and cannot be taken for the first rule that the ban overrides. */
+static struct place find_place(const struct list *rules, const struct item *ban)
+{
+    const uint32_t major = ban->rule.line.major;
+    struct hba_rule lost[EXCEPTIONS_MAX];
+    struct hba_rule overridden;
+    struct hba_rule rule;
+    struct place place = {.at = 0};
+    const char *rest = comment_of(ban);
+    const bool overrides = take_anchor(&rest, ABOVE, major, &overridden);
+    const size_t end = overrides ? find_anchor(rules, &overridden) : HBA_NOWHERE;
+    size_t lost_count = 0;
+
+    rest = comment_of(ban);
+    for (size_t i = 0; i < EXCEPTIONS_MAX && take_anchor(&rest, BELOW, major, &rule); i++) {
+        const size_t at = find_anchor(rules, &rule);
+
+        if (at == HBA_NOWHERE) {
+            lost[lost_count++] = rule;
+            place.lacks_exception |=
+                i == 0 && rule.kind == HBA_KIND_RULE && !hba_rule_lists_all_users(&rule);
+        } else if (at >= place.at && (i == 0 || at < end)) {
+            place.at = at + 1;
+        }
+    }
+    for (size_t i = place.at; lost_count > 0 && i < rules->count && i < end; i++) {
+        const struct item *item = &rules->items[i];
+
+        if (!may_admit(item, &ban->rule)) {
+            continue;
+        }
+        if (!is_for_users_of(item, lost, lost_count) ||
+            (overrides && end == HBA_NOWHERE && is_for_users_of(item, &overridden, 1))) {
+            break;
+        }
+        place = (struct place){.at = i + 1};
+    }
+    return place;
 }
 
 /* The ids of the result are the places, plus 1. */
@@ -240,7 +309,7 @@ static struct hba_ids place_bans(
         text_init(&roles, unused, sizeof unused);
         if (hba_is_ban(&bans->items[i].rule) &&
             add_safe_roles(edit, &bans->items[i].rule, &roles)) {
-            hba_ids_add(&places, find_place(rules, &bans->items[i]) + 1, i);
+            hba_ids_add(&places, find_place(rules, &bans->items[i]).at + 1, i);
         }
     }
     hba_ids_sort(&places);
@@ -329,17 +398,7 @@ static bool is_rewritten(const struct update *update, const struct item *line)
            !update->edit->may_lift;
 }
 
-/* Without its exception, a ban would reject the very clients that the primary admits. A rule for
- * all roles is rarely meant as one, and often has an address that differs on each node. */
-static bool lacks_exception(const struct item *ban, size_t place)
-{
-    const char *below = strstr(comment_of(ban), BELOW);
-    const struct hba_rule anchor =
-        hba_rule_of(below == NULL ? "" : &below[strlen(BELOW)], ban->rule.line.major);
-
-    return place == 0 && anchor.kind == HBA_KIND_RULE && !hba_rule_lists_all_users(&anchor);
-}
-
+/* Without its exception, a ban would reject the very clients that the primary admits. */
 static bool mark_bans(struct update *update, const struct hba_ids *places)
 {
     bool has_all = true;
@@ -349,7 +408,7 @@ static bool mark_bans(struct update *update, const struct hba_ids *places)
         const bool is_lacking =
             !has(&update->lines.ids, ban->id) && !is_left_to_user(update, ban->id);
 
-        ban->is_marked = is_lacking && !lacks_exception(ban, places->items[i].id - 1);
+        ban->is_marked = is_lacking && !find_place(&update->lines, ban).lacks_exception;
         has_all = has_all && ban->is_marked == is_lacking;
     }
     for (size_t i = 0; i < update->lines.count; i++) {
@@ -564,31 +623,48 @@ static bool is_relied_on(const struct survey *survey, size_t at)
     return false;
 }
 
-/* The nearest line above that admits some of the logins: a marked one, or one of the settings. */
-static const struct item *find_exception(
-    const struct survey *survey, const struct hba_rule *ban, bool is_marked)
+static bool follows_manual_exception(const struct survey *survey, const struct hba_rule *ban)
 {
-    for (size_t i = survey->admitting_count; i-- > 0;) {
+    for (size_t i = 0; i < survey->admitting_count; i++) {
         const struct item *item = &survey->file.items[survey->admitting[i]];
 
-        if (item->is_marked == is_marked && (item->rule.kind == HBA_KIND_INCLUDE ||
-                                             hba_rules_overlap(&item->rule, ban) != HBA_APART)) {
-            return item;
+        if (item->is_marked && may_admit(item, ban)) {
+            return true;
         }
     }
-    return NULL;
+    return false;
 }
 
-static void add_anchor(const struct survey *survey, const struct hba_rule *ban, struct text *out)
+/* It adds only a rule of the settings that admits some logins of the ban, and then returns true. A
+ * repeated rule never matches. */
+static bool add_anchor(
+    const struct survey *survey, const struct item *item, const char *mark,
+    const struct hba_rule *ban, struct text *out)
 {
-    const struct item *anchor = find_exception(survey, ban, false);
+    if (!may_admit(item, ban) || !is_setting(survey, item->id) || !is_utf8(item->rule.line) ||
+        &survey->file.items[hba_ids_find(&survey->file.ids, item->id)] != item) {
+        return false;
+    }
+    text_add(out, mark);
+    if (item->rule.kind == HBA_KIND_INCLUDE) {
+        text_add_bytes(out, item->rule.line.text, item->rule.line.length);
+    } else {
+        add_rule(&item->rule, item->rule.users, out);
+    }
+    return true;
+}
 
-    if (anchor != NULL && is_utf8(anchor->rule.line)) {
-        text_add(out, BELOW);
-        if (anchor->rule.kind == HBA_KIND_INCLUDE) {
-            text_add_bytes(out, anchor->rule.line.text, anchor->rule.line.length);
-        } else {
-            add_rule(&anchor->rule, anchor->rule.users, out);
+static void add_anchors(const struct survey *survey, const struct item *line, struct text *out)
+{
+    const struct item *items = survey->file.items;
+    size_t count = 0;
+
+    for (size_t i = survey->admitting_count; count < EXCEPTIONS_MAX && i-- > 0;) {
+        count += add_anchor(survey, &items[survey->admitting[i]], BELOW, &line->rule, out);
+    }
+    for (size_t i = (size_t)(line - items); count > 0 && i < survey->file.count; i++) {
+        if (add_anchor(survey, &items[i], ABOVE, &line->rule, out)) {
+            break;
         }
     }
     text_add(out, "\n");
@@ -612,7 +688,7 @@ static void renew(
     } else {
         text_add_bytes(out, comment_of(ban), measure_origin(ban));
     }
-    add_anchor(survey, &line->rule, out);
+    add_anchors(survey, line, out);
     survey->result.changed += out->length - start != strlen(ban->text) + 1 ||
                               !text_starts_with(&out->data[start], ban->text);
 }
@@ -636,7 +712,7 @@ static const char *find_obstacle(const struct survey *survey, const struct hba_r
     if (!hba_is_ban(rule) || !is_utf8(rule->line)) {
         return "it has a file, a pattern or an option, is too long, or is not valid UTF-8";
     }
-    if (find_exception(survey, rule, true) != NULL) {
+    if (follows_manual_exception(survey, rule)) {
         return "the other nodes lack a manual exception above it, and would reject those clients";
     }
     return NULL;
@@ -670,7 +746,7 @@ static void add_new(struct survey *survey, const struct item *line, struct text 
     id = hba_file_rule_id(hba_first_line(ban.data, line->rule.line.major).span);
     if (roles.length > 0 && !has(&survey->bans.ids, id) && !has(&survey->written, id)) {
         text_addf(out, "%s" ADDED_ON "%s", ban.data, survey->edit->node);
-        add_anchor(survey, &line->rule, out);
+        add_anchors(survey, line, out);
         survey->result.changed++;
     }
 }
@@ -687,11 +763,9 @@ static void visit(struct survey *survey, size_t at, struct text *out)
     struct item *line = &survey->file.items[at];
     const size_t stored = hba_ids_find(&survey->bans.ids, line->id);
 
-    if (admits(line) || (survey->edit->is_own && line->rule.kind == HBA_KIND_INCLUDE)) {
+    if (admits(line) || (line->rule.kind == HBA_KIND_INCLUDE && is_setting(survey, line->id))) {
         line->is_marked = !is_setting(survey, line->id) && is_relied_on(survey, at);
-        if (line->is_marked || is_setting(survey, line->id)) {
-            survey->admitting[survey->admitting_count++] = at;
-        }
+        survey->admitting[survey->admitting_count++] = at;
     } else if (stored != HBA_NOWHERE) {
         renew(survey, line, &survey->bans.items[stored], out);
     } else if (

@@ -4,11 +4,12 @@
  * A ban is a reject that names roles (hba_is_ban()). The primary stores those that were added to
  * its pg_hba.conf in the setting manual_rejects, and each node adds them to its own rules:
  *
- *     host all bob all reject # added on n1, below: host all bob 10.0.0.5/32 md5
+ *     host all bob all reject # added on n1 # below: host all bob 10.0.0.5/32 md5 # above: ...
  *
- * The comment names the last rule of the settings that is an exception from the ban. A ban without
- * such a rule comes first. The setting is apart from pg_hba, because nodes may have their own
- * lists, and tools replace the cluster's list as a whole.
+ * The comment names the rules of the settings that are exceptions from the ban, the nearest first,
+ * and then the first rule that the ban overrides. So the ban keeps its place when some of them
+ * change. A ban without exceptions comes first. The setting is apart from pg_hba, because nodes may
+ * have their own lists, and tools replace the cluster's list as a whole.
  *
  * In a file that is the user's own (hba_own_sys.h), each rule counts as one of the settings.
  */

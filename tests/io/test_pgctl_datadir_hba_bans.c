@@ -21,7 +21,7 @@
 #define BOB          "host all bob all reject"
 #define BAN          BOB "\n"
 #define STORED       BOB " # added on n1\n"
-#define BELOW_OFFICE BOB " # added on n1, below: " OFFICE
+#define BELOW_OFFICE BOB " # added on n1 # below: host all bob 10.1.0.0/16 md5 # above: " CLIENTS
 
 static struct files files;
 static struct hba_edit edit;
@@ -87,7 +87,7 @@ static const char *spread(const char *file)
     struct text out;
 
     text_init(&out, lines, sizeof lines);
-    result = hba_bans_spread(&edit, file, 15, &out);
+    result = hba_bans_spread(&edit, file, 16, &out);
     assert_int_equal(result.changed + result.lifted > 0, !text_equal(lines, bans));
     return lines;
 }
@@ -131,7 +131,8 @@ TEST(test_a_reject_of_roles_gets_the_same_effect_on_each_node)
         {"host\tall  bob all reject # Private.\n" USUAL, STORED, BAN USUAL},
         {LOCAL BAN OFFICE CLIENTS REPLICA, STORED, BAN USUAL},
         {LOCAL OFFICE BAN CLIENTS REPLICA, BELOW_OFFICE, LOCAL OFFICE BAN CLIENTS REPLICA},
-        {USUAL BAN, BOB " # added on n1, below: " CLIENTS, LOCAL OFFICE CLIENTS BAN REPLICA},
+        {USUAL BAN, BOB " # added on n1 # below: host all all samenet md5 # below: " OFFICE,
+         LOCAL OFFICE CLIENTS BAN REPLICA},
         {"host all +temps all reject\n" USUAL, "host all +temps all reject # added on n1\n",
          "host all +temps all reject\n" USUAL},
         {"host all postgres 192.0.2.0/24 reject\n" USUAL,
@@ -207,6 +208,46 @@ TEST(test_a_ban_follows_its_exception_or_comes_first)
     assert_string_equal(rules_of(written), TLS_OFFICE BAN CLIENTS);
     set(LOCAL CLIENTS, BELOW_OFFICE);
     assert_string_equal(rules_of(written), BAN LOCAL CLIENTS);
+}
+
+TEST(test_a_ban_stays_between_its_exceptions_and_the_rules_that_it_overrides)
+{
+#define BOB_AT(net) "host all bob 10." #net ".0.0/16 md5\n"
+#define ALL_AT(net) "host all all 10." #net ".0.0/16 md5\n"
+    static const char *const cases[][4] = {
+  /* clang-format off */
+        /* above and below the ban, then the same after a change of the settings */
+        {BOB_AT(1) BOB_AT(2) BOB_AT(3), "", BOB_AT(1) BOB_AT(2), ""},
+        {BOB_AT(1) BOB_AT(2) BOB_AT(3), CLIENTS, BOB_AT(1) BOB_AT(2) BOB_AT(4), CLIENTS},
+        {BOB_AT(1) BOB_AT(2), CLIENTS, BOB_AT(2) BOB_AT(1), CLIENTS},
+        {BOB_AT(1) BOB_AT(2), ALL_AT(3), BOB_AT(4) LOCAL BOB_AT(5), ALL_AT(6)},
+        {ALL_AT(1) ALL_AT(2), CLIENTS, ALL_AT(1) ALL_AT(3), CLIENTS},
+        {BOB_AT(1) BOB_AT(2), "", BOB_AT(1), CLIENTS},
+        {BOB_AT(1) BOB_AT(2), BOB_AT(3), BOB_AT(1), BOB_AT(3)},
+        {BOB_AT(1) BOB_AT(2), BOB_AT(3), BOB_AT(1), BOB_AT(4)},
+        {BOB_AT(1) BOB_AT(2), CLIENTS, BOB_AT(1), CLIENTS BOB_AT(4)},
+        {ALL_AT(1) BOB_AT(2), CLIENTS, BOB_AT(2), CLIENTS ALL_AT(1)},
+        {BOB_AT(1) BOB_AT(2), BOB_AT(1) CLIENTS, BOB_AT(1) BOB_AT(3), BOB_AT(1) CLIENTS},
+        {"include a.conf\n", CLIENTS, "include a.conf\n", CLIENTS},
+  /* clang-format on */
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        char rules[TEXT_SIZE];
+        char banned[TEXT_SIZE];
+        const char *stored;
+
+        (void)snprintf(rules, sizeof rules, "%s%s", cases[i][0], cases[i][1]);
+        (void)snprintf(banned, sizeof banned, "%s" BAN "%s", cases[i][0], cases[i][1]);
+        set(rules, "");
+        stored = spread(edited(banned));
+        (void)snprintf(rules, sizeof rules, "%s%s", cases[i][2], cases[i][3]);
+        (void)snprintf(banned, sizeof banned, "%s" BAN "%s", cases[i][2], cases[i][3]);
+        set(rules, stored);
+        assert_string_equal(rules_of(written), banned);
+        set(rules, spread(written));
+        assert_string_equal(rules_of(written), banned);
+    }
 }
 
 TEST(test_a_ban_moves_with_its_line_only_on_the_primary)

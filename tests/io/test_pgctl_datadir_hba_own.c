@@ -21,7 +21,7 @@
 #define ADDED   BOB HBA_BAN_MARK "\n"
 #define LIFTED  "# This ban was lifted on the primary: "
 #define STORED  BOB " # added on n1\n"
-#define BELOW   BOB " # added on n1, below: "
+#define BELOW   BOB " # added on n1 # below: "
 
 static struct files files;
 static struct hba_edit edit;
@@ -99,10 +99,11 @@ TEST(test_a_ban_comes_and_goes_and_all_other_bytes_stay)
         {BAN CLIENTS, HEAD CLIENTS "# End", HEAD ADDED CLIENTS "# End"},
         {OFFICE BAN CLIENTS, HEAD OFFICE CLIENTS, HEAD OFFICE ADDED CLIENTS},
         {"include a.conf\n" BAN, "include  a.conf\n" CLIENTS, "include  a.conf\n" ADDED CLIENTS},
-        {"host all all 10.0.0.1/32 md5\n" BAN, CLIENTS, ADDED CLIENTS},
+        {"host all all 10.0.0.1/32 md5\n" BAN CLIENTS, CLIENTS, ADDED CLIENTS},
         {BAN, HBA_LET_IN_MARK "local all postgres peer\n" CLIENTS,
          HBA_LET_IN_MARK "local all postgres peer\n" ADDED CLIENTS},
         {OFFICE BAN CLIENTS, CLIENTS, CLIENTS},
+        {OFFICE "host all bob ::1/128 md5\n" BAN CLIENTS, OFFICE CLIENTS, OFFICE CLIENTS},
         {BOB " # this node only\n" CLIENTS "host all all all reject\n", CLIENTS, CLIENTS},
         {"host all rep,bob all reject\nhost replication rep all reject\n", CLIENTS, CLIENTS},
   /* clang-format on */
@@ -129,6 +130,20 @@ TEST(test_an_added_line_follows_its_exception)
     put("host all all samenet md5");
     assert_string_equal(update(BELOW CLIENTS), "host all all samenet md5\n" ADDED);
     assert_string_equal(update(STORED), ADDED "host all all samenet md5\n");
+}
+
+TEST(test_an_added_line_stays_below_the_exceptions_that_remain)
+{
+#define HOME  "host all bob 10.2.0.0/16 md5\n"
+#define MOVED "host all bob 10.3.0.0/16 md5\n"
+    const char *stored;
+
+    put(OFFICE HOME BAN CLIENTS);
+    stored = spread();
+    put(OFFICE ADDED CLIENTS);
+    assert_string_equal(update(stored), OFFICE ADDED CLIENTS);
+    put(OFFICE MOVED ADDED CLIENTS);
+    assert_string_equal(update(stored), OFFICE MOVED ADDED CLIENTS);
 }
 
 TEST(test_only_a_lifted_ban_disables_a_line_of_the_user)
