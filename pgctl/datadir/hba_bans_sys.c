@@ -15,8 +15,7 @@
 
 #define EXCEPTIONS_MAX 16 /* For each ban, so that many bans do not fill the configuration. */
 
-/* For a file that is the user's own. The user writes the first into the comment of a reject. */
-#define LOCAL_MARK  "this node only"
+#define LOCAL_MARK  "this node only" /* The user writes it into the comment of a reject. */
 #define LIFTED_MARK "# This ban was lifted on the primary: "
 
 /* --- Lists of rules. --- */
@@ -129,6 +128,11 @@ static bool take_anchor(const char **at, const char *mark, uint32_t major, struc
     return found != NULL;
 }
 
+static bool has_local_mark(const struct item *line)
+{
+    return hba_rule_rejects(&line->rule) && strstr(comment_of(line), LOCAL_MARK) != NULL;
+}
+
 /* A line with LOCAL_MARK has no id, so it is never taken for a ban. */
 static struct list read_own_file(const char *text, uint32_t major)
 {
@@ -138,7 +142,7 @@ static struct list read_own_file(const char *text, uint32_t major)
     for (size_t i = 0; i < list.count; i++) {
         struct item *line = &list.items[i];
 
-        if (hba_rule_rejects(&line->rule) && strstr(comment_of(line), LOCAL_MARK) != NULL) {
+        if (has_local_mark(line)) {
             line->id = 0;
         }
         hba_ids_add(&list.ids, line->id, i);
@@ -509,10 +513,32 @@ void hba_bans_record(
 
 /* --- The file of the primary. --- */
 
+void hba_bans_add_local(
+    const struct hba_edit *edit, const char *file, uint32_t major, const char *local,
+    struct text *out)
+{
+    struct list lines = read_own_file(file, major);
+    struct list bans = read_list(edit->bans, major);
+    struct list kept = read_list(text_equal(local, HBA_ALL_LOCAL) ? file : local, major);
+
+    for (size_t i = 0; i < lines.count; i++) {
+        const struct item *line = &lines.items[i];
+
+        if (hba_is_ban(&line->rule) && has(&kept.ids, line->id) && !has(&bans.ids, line->id) &&
+            !hba_file_is_ban(line->text)) {
+            add_recorded(line, out);
+        }
+    }
+    free_list(&kept);
+    free_list(&bans);
+    free_list(&lines);
+}
+
 struct survey {
     const struct hba_edit *edit;
     struct list file; /* A marked line is an exception of the user's on which clients may rely. */
     struct list bans; /* A marked ban is in the output. */
+    struct list local;
     struct hba_ids written;
     struct hba_ids recorded; /* At the end of the file. */
     bool is_sound;           /* The file is whole, and has no mistake. */
@@ -569,6 +595,7 @@ static void end_survey(struct survey *survey)
 {
     free_list(&survey->file);
     free_list(&survey->bans);
+    free_list(&survey->local);
     free(survey->written.items);
     free(survey->recorded.items);
     free(survey->admitting);
@@ -707,20 +734,26 @@ static void keep_local(struct survey *survey, const struct item *line, const cha
     }
 }
 
-static const char *find_obstacle(const struct survey *survey, const struct hba_rule *rule)
+static const char *find_obstacle(const struct survey *survey, const struct item *line)
 {
+    const struct hba_rule *rule = &line->rule;
+
     if (!hba_is_ban(rule) || !is_utf8(rule->line)) {
         return "it has a file, a pattern or an option, is too long, or is not valid UTF-8";
     }
     if (follows_manual_exception(survey, rule)) {
         return "the other nodes lack a manual exception above it, and would reject those clients";
     }
+    if (has(&survey->local.ids, line->id)) {
+        return "the node had it as a replica, and the primary did not; to keep it so, end the line "
+               "with \"# " LOCAL_MARK "\"";
+    }
     return NULL;
 }
 
 static void add_new(struct survey *survey, const struct item *line, struct text *out)
 {
-    const char *obstacle = find_obstacle(survey, &line->rule);
+    const char *obstacle = find_obstacle(survey, line);
     char bytes[2][LINE_SIZE];
     struct text roles;
     struct text ban;
@@ -770,16 +803,20 @@ static void visit(struct survey *survey, size_t at, struct text *out)
         renew(survey, line, &survey->bans.items[stored], out);
     } else if (
         hba_rule_rejects(&line->rule) && !hba_rule_lists_all_users(&line->rule) &&
-        is_users(survey, line) && hba_ids_find(&survey->file.ids, line->id) == at) {
+        !has_local_mark(line) && is_users(survey, line) &&
+        hba_ids_find(&survey->file.ids, line->id) == at) {
         add_new(survey, line, out);
     }
 }
 
 struct hba_spread hba_bans_spread(
-    const struct hba_edit *edit, const char *file, uint32_t major, struct text *out)
+    const struct hba_edit *edit, const char *file, uint32_t major, const char *local,
+    struct text *out)
 {
     struct survey survey = begin_survey(edit, file, major);
 
+    survey.local = read_list(text_equal(local, HBA_ALL_LOCAL) ? file : local, major);
+    survey.result.is_sound = survey.is_sound;
     survey.admitting = calloc(survey.file.count + 1, sizeof *survey.admitting);
     ASSERT(survey.admitting != NULL);
     /* A mistake may be meant as an exception from the rejects below it. */

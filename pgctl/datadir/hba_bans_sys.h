@@ -34,15 +34,25 @@ struct hba_ids hba_bans_find_lifted(const struct hba_edit *edit, const char *fil
 struct hba_spread {
     uint32_t changed; /* Bans that are new, or have another comment. */
     uint32_t lifted;
+    bool is_sound;         /* The file is whole, and has no mistake. */
     bool lacks_ban;        /* The file lacks one that is not lifted. */
     bool needs_groups;     /* A ban waits for `knows_groups`. */
     const char *why_local; /* Why a reject of `local_roles` is not stored; NULL: all are. */
     char local_roles[64];
 };
 
+/* Both functions below take the rejects that stay `local` as lines, or as this text. */
+#define HBA_ALL_LOCAL "replica\n"
+
 /* Adds the lines that manual_rejects must have for this file of the primary. */
 struct hba_spread hba_bans_spread(
-    const struct hba_edit *edit, const char *file, uint32_t major, struct text *out);
+    const struct hba_edit *edit, const char *file, uint32_t major, const char *local,
+    struct text *out);
+
+/* Adds those of the `local` rejects that the file has, and that could become bans. */
+void hba_bans_add_local(
+    const struct hba_edit *edit, const char *file, uint32_t major, const char *local,
+    struct text *out);
 
 /* --- A file that is the user's own. --- */
 

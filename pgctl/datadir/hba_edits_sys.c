@@ -12,6 +12,7 @@
 #include "pgctl/datadir/hba_members.h"
 #include "pgctl/datadir/hba_merge_sys.h"
 #include "pgctl/datadir/hba_names_sys.h"
+#include "pgctl/datadir/hba_record_sys.h"
 #include "pgctl/format/settings.h"
 
 #define FILE_BYTES ((size_t)1 << 20)
@@ -276,6 +277,7 @@ enum status hba_edits_merge(
     char *raw;
     enum status status = read_file(files, edit, &raw, err);
 
+    hba_record_note_role(files, edit);
     *merged = NULL;
     edit->is_set_aside = edit->admits_members = edit->is_kept = false;
     if (raw == NULL || edit->is_deferred) {

@@ -10,9 +10,9 @@
 #include "pgctl/datadir/files_impl_sys.h"
 #include "pgctl/datadir/files_shared_sys.h"
 #include "pgctl/datadir/hba_bans_sys.h"
+#include "pgctl/datadir/hba_record_sys.h"
 
-#define FILE_BYTES  ((size_t)1 << 20)
-#define RECORD_NAME "pg_hba.bans"
+#define FILE_BYTES ((size_t)1 << 20)
 
 static struct text new_text(void)
 {
@@ -24,36 +24,6 @@ static struct text new_text(void)
     return text;
 }
 
-/* --- The record. --- */
-
-/* `*record` is for free(). It is "" if the file is missing or cannot be read. */
-static enum status read_record(const struct hba_edit *edit, char **record, struct err *err)
-{
-    char path[FILES_PATH_SIZE];
-    enum status status = files_path(path, edit->dir, RECORD_NAME, err);
-
-    if (status == STATUS_OK) {
-        status = file_read_alloc(path, FILE_BYTES, record, NULL, err);
-    }
-    if (status != STATUS_OK) {
-        *record = strdup("");
-        ASSERT(*record != NULL);
-    }
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
-}
-
-static enum status write_record(const struct hba_edit *edit, const char *record, struct err *err)
-{
-    char path[FILES_PATH_SIZE];
-    const enum status status = files_path(path, edit->dir, RECORD_NAME, err);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    return record[0] == '\0' ? file_remove(path, err)
-                             : file_replace(path, record, strlen(record), 0600, err);
-}
-
 /* The record is written last and read first, so it never has a ban that the text is yet to get. */
 enum status hba_own_read(
     const struct files *files, int64_t wall_ms, struct hba_edit *edit, char **text, struct err *err)
@@ -63,7 +33,7 @@ enum status hba_own_read(
 
     *text = NULL;
     free(edit->written);
-    status = read_record(edit, &edit->written, err);
+    status = hba_record_read(edit, HBA_RECORD_BANS, &edit->written, err);
     if (status == STATUS_OK) {
         status = files_path(path, files->config_dir, "pg_hba.conf", err);
     }
@@ -75,8 +45,6 @@ enum status hba_own_read(
     files_act_end(files);
     return hba_edits_read(files, wall_ms, text, err);
 }
-
-/* --- The file. --- */
 
 /* A replacement would cut a link, or give the file another owner. */
 static enum status replace(
@@ -143,8 +111,9 @@ void hba_own_update(const struct files *files, struct hba_edit *edit)
     char *file = NULL;
     char *old = NULL;
     struct err err;
-    enum status status = read_record(edit, &old, &err);
+    enum status status = hba_record_read(edit, HBA_RECORD_BANS, &old, &err);
 
+    hba_record_note_role(files, edit);
     edit->seen = edit->own;
     edit->has_changed_own = false;
     edit->why[0] = '\0';
@@ -163,7 +132,7 @@ void hba_own_update(const struct files *files, struct hba_edit *edit)
     record = new_text();
     hba_bans_record(edit, &own, file != NULL ? file : "", &record);
     if (!edit->is_deferred && !text_equal(record.data, old) &&
-        write_record(edit, record.data, &err) != STATUS_OK) {
+        hba_record_write(edit, HBA_RECORD_BANS, record.data, &err) != STATUS_OK) {
         text_copy_short(edit->why, sizeof edit->why, err.text);
         edit->leads = false;
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/file_sys.h"
+#include "pgctl/datadir/hba_record_sys.h"
 #include "pgctl/format/settings.h"
 #include "tests/lib/test.h"
 
@@ -55,6 +56,7 @@ static void set_up(void)
         .node = "n1",
         .knows_groups = true,
         .has_written_bans = true,
+        .leads = true,
         .may_lift = true};
     assert_non_null(mkdtemp(edit.dir));
     text_copy_cut(files.config_dir, sizeof files.config_dir, edit.dir);
@@ -85,9 +87,13 @@ static const char *spread(const char *file)
 {
     static char lines[TEXT_SIZE];
     struct text out;
+    struct err err;
+    char *local;
 
     text_init(&out, lines, sizeof lines);
-    result = hba_bans_spread(&edit, file, 16, &out);
+    test_ok(hba_record_read(&edit, HBA_RECORD_LOCAL, &local, &err), &err);
+    result = hba_bans_spread(&edit, file, 16, local, &out);
+    free(local);
     assert_int_equal(result.changed + result.lifted > 0, !text_equal(lines, bans));
     return lines;
 }
@@ -193,6 +199,25 @@ TEST(test_a_reject_that_could_harm_elsewhere_stays_local_and_says_why)
     edit.knows_groups = false;
     assert_string_equal(spread(edited("host all +temps all reject\n" USUAL)), "");
     assert_true(result.needs_groups);
+}
+
+TEST(test_a_reject_with_the_local_mark_stays_local_without_a_warning)
+{
+    assert_string_equal(spread(edited(BOB " # this node only\n" USUAL)), "");
+    assert_null(result.why_local);
+}
+
+TEST(test_a_reject_of_a_replica_stays_local_after_its_promotion)
+{
+#define EVE "host all eve all reject"
+    edit.leads = false;
+    (void)merge(written);
+    assert_string_equal(spread(edited(BAN USUAL)), "");
+    edit.leads = true;
+    (void)merge(edited(BAN USUAL));
+    (void)merge(edited(EVE "\n" BAN USUAL));
+    assert_string_equal(spread(edited(EVE "\n" BAN USUAL)), EVE " # added on n1\n");
+    assert_string_equal(result.local_roles, "bob");
 }
 
 TEST(test_a_node_takes_only_harmless_rejects_from_the_setting)

@@ -86,7 +86,7 @@ static const char *spread(void)
 
     text_init(&out, lines, sizeof lines);
     test_ok(hba_own_read(&files, INT64_MAX, &edit, &file, &err), &err);
-    (void)hba_bans_spread(&edit, file, 16, &out);
+    (void)hba_bans_spread(&edit, file, 16, "", &out);
     free(file);
     return lines;
 }

@@ -116,6 +116,28 @@ def test_a_reject_on_the_primary_spreads_and_so_does_its_removal(lab):
     lab.patch_config({"postgresql": {"pg_hba": rules}})
 
 
+def test_a_reject_of_a_replica_stays_local_when_it_becomes_the_primary(lab):
+    old, new = lab.wait_for_primary(), lab.replicas()[0]
+    put_on_top(lab, new, REJECT)
+    lab.sql(new, "SELECT pg_reload_conf()")
+    switch_to(lab, new)
+    assert unlike.wait_for(lab, "hba_reject_local", new)["subject"] == "banned"
+    restart_daemon(lab, new)
+    lab.wait_until_healthy()
+    put_on_top(lab, new, "host all guest all reject")
+    lab.sql(new, "SELECT pg_reload_conf()")
+    await_all(lab, "guest", "rejects")
+    assert [answer(lab, name, "banned") for name in (old, new)] == ["password", "rejects"]
+
+    # The same line is a ban if it is added on the primary.
+    delete_line(lab, new, REJECT)
+    lab.wait_for(lambda: all(each["code"] != "hba_reject_local"
+                             for each in unlike.seen_by(lab, new)), "no local reject")
+    put_on_top(lab, new, REJECT)
+    lab.sql(new, "SELECT pg_reload_conf()")
+    await_all(lab, "banned", "rejects")
+
+
 def test_a_script_that_pauses_loses_no_rule_and_holds_up_no_switchover(lab):
     name = lab.replicas()[0]
     rules = settings(lab)["postgresql"]["pg_hba"]

@@ -60,6 +60,16 @@ def test_a_reject_on_the_primary_survives_a_switchover_and_so_does_its_removal(l
         old: f"# This ban was lifted on the primary: {REJECT} # Ticket 7.\n{local}{before[old]}"}
 
 
+def test_a_reject_of_a_replica_stays_local_when_it_becomes_the_primary(lab):
+    old, new = lab.wait_for_primary(), lab.replicas()[0]
+    load(lab, new, f"{REJECT}\n{hba(lab, new).read_text()}")
+    switch_to(lab, new)
+    load(lab, new, f"host all guest all reject\n{hba(lab, new).read_text()}")
+    await_all(lab, "guest", "rejects")
+    assert bans(lab) == ["guest"] and answer(lab, old, "banned") == "password"
+    unlike.wait_for(lab, "hba_differs", old)
+
+
 def test_a_ban_that_is_lifted_while_nodes_are_away_does_not_come_back(lab):
     old = lab.wait_for_primary()
     load(lab, old, f"{REJECT}\n{hba(lab, old).read_text()}")

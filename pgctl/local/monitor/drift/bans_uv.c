@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "pgctl/datadir/hba_bans_sys.h"
 #include "pgctl/datadir/hba_own_sys.h"
+#include "pgctl/datadir/hba_record_sys.h"
 #include "pgctl/local/core/job_uv.h"
 #include "pgctl/local/core/problem_uv.h"
 #include "pgctl/local/service/conf_uv.h"
@@ -41,23 +42,32 @@ struct look_args {
 static enum status work_look(struct job *job, struct err *err)
 {
     struct look_args *args = job_args(job, sizeof *args);
+    struct hba_edit *edit = &job->hba_edit;
+    char *kept = NULL;
     char *file = NULL;
-    const enum status status =
-        job->hba_edit.is_own
-            ? hba_own_read(&job->files, args->load_wall_ms, &job->hba_edit, &file, err)
-            : hba_edits_read(&job->files, args->load_wall_ms, &file, err);
-    struct text lines;
+    enum status status = hba_record_read(edit, HBA_RECORD_LOCAL, &kept, err);
 
-    if (file == NULL) {
-        return status;
+    if (status == STATUS_OK) {
+        status = edit->is_own ? hba_own_read(&job->files, args->load_wall_ms, edit, &file, err)
+                              : hba_edits_read(&job->files, args->load_wall_ms, &file, err);
     }
-    job->text = malloc(LINES_BYTES); /* More than a configuration can take. */
-    ASSERT(job->text != NULL);
-    text_init(&lines, job->text, LINES_BYTES);
-    args->spread = hba_bans_spread(&job->hba_edit, file, hba_read_major(&job->files), &lines);
-    args->has_counted = true;
+    if (file != NULL) {
+        const uint32_t major = hba_read_major(&job->files);
+        struct text lines;
+
+        job->text = malloc(LINES_BYTES); /* More than a configuration can take. */
+        ASSERT(job->text != NULL);
+        text_init(&lines, job->text, LINES_BYTES);
+        args->spread = hba_bans_spread(edit, file, major, kept, &lines);
+        args->has_counted = true;
+        /* Only a write knows whether the node has stopped being a replica. */
+        if (args->spread.is_sound && !text_equal(kept, HBA_ALL_LOCAL)) {
+            status = hba_record_narrow(edit, kept, major, file, err);
+        }
+    }
     free(file);
-    return STATUS_OK;
+    free(kept);
+    return status;
 }
 
 /* Only a later look shows whether the cluster has taken the change. */
