@@ -160,6 +160,7 @@ static int make_wanted(struct ctl *ctl, const struct change *change, struct node
     } else if (change->apply != NULL) {
         status = read_file(ctl, change->apply, &patch);
         if (status == CTL_OK) {
+            hba_keep_bans(&ctl->tree, patch, stored);
             (void)tree_merge(&ctl->tree, *config, patch);
         }
     }

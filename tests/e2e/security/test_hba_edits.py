@@ -90,7 +90,8 @@ def test_a_reject_on_the_primary_spreads_and_so_does_its_removal(lab):
     assert lab.rest(old, "/config", "PUT", older)[0] == 200
     older["manual_rejects"] = config["manual_rejects"][:-1]
     (lab.dir / "older.json").write_text(json.dumps(older))
-    lab.ctl("edit-config", "--force", "--replace", str(lab.dir / "older.json"))
+    for option in ("--replace", "--apply"):
+        lab.ctl("edit-config", "--force", option, str(lab.dir / "older.json"))
     for words in (["192.0.2.0/24"], ["--reject", "--remove"]):
         refusal = lab.ctl("admit", "--force", "--role", "banned", *words, check=False)
         assert refusal.returncode == 1 and REJECT in refusal.stderr
@@ -102,7 +103,8 @@ def test_a_reject_on_the_primary_spreads_and_so_does_its_removal(lab):
     lifted = settings(lab)
     assert lab.rest(old, "/config", "PUT", config) == (200, lifted)
     (lab.dir / "older.json").write_text(json.dumps(config))
-    lab.ctl("edit-config", "--force", "--replace", str(lab.dir / "older.json"))
+    for option in ("--replace", "--apply"):
+        lab.ctl("edit-config", "--force", option, str(lab.dir / "older.json"))
     assert settings(lab) == lifted
     put_on_top(lab, old, "host all +temps all reject", "host replication +staff all reject")
     lab.ctl("reload", old, "--force")
