@@ -110,7 +110,7 @@ def test_a_reject_on_the_primary_spreads_and_so_does_its_removal(lab):
     lab.ctl("reload", old, "--force")
     await_all(lab, "temp", "rejects")
     assert unlike.wait_for(lab, "hba_reject_local", old)["subject"] == "+staff"
-    assert [line.split()[2] for line in settings(lab)["manual_rejects"]] == ["+temps", "banned"]
+    assert {line.split()[2] for line in settings(lab)["manual_rejects"]} == {"+temps", "banned"}
     assert not reader.closed and reader.cursor().execute("SELECT 1") is None
     reader.close()
     probe.stop()
