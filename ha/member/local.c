@@ -187,11 +187,12 @@ static bool is_paused_without_primary(const struct ha *ha)
     return pause_stands(ha) && (primary == NULL || primary->run != PG_RUN_UP);
 }
 
-/* Only an operator can let a standby leader give up its old files before it has new ones. */
+/* Only an operator can let a standby leader give up kept commits, or its old files before it has
+ * new ones. */
 static bool leads_and_waits_for_reinit(const struct ha *ha)
 {
     return ha->cluster.last.standby && ha->dynamic.standby_cluster &&
-           ha->facts.why_not_kept[0] != '\0';
+           (ha->facts.why_not_kept[0] != '\0' || supply_keeps_commits(ha));
 }
 
 static void ask_reinit(struct ha *ha, const struct ha_local *local)

@@ -167,6 +167,8 @@ bool supply_runs_with_whole_data(const struct ha *ha, uint64_t node);
 const char *supply_why_cloned(const struct ha *ha, const char *otherwise);
 /* True if a clone may delete the files first: two other nodes of this cluster have whole data. */
 bool supply_has_spare_copies(const struct ha *ha);
+/* True if the files may have the only copy of some commits, and so go only with `reinit`. */
+bool supply_keeps_commits(const struct ha *ha);
 /* Why a rewind or clone that nobody has asked for has to wait; NULL: it may begin. */
 const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind);
 /* True if it has to wait. Then `why_failed` says why. */

@@ -110,6 +110,14 @@ bool supply_has_spare_copies(const struct ha *ha)
     return count >= SPARE_COPIES || is_cloned_for_space(ha);
 }
 
+bool supply_keeps_commits(const struct ha *ha)
+{
+    const struct pg_record *record = &ha->facts.record;
+
+    return record->kept_epoch != 0 && record->kept_epoch == record->marker_epoch &&
+           ha->facts.data != PG_DATA_PARTIAL;
+}
+
 const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
 {
     const struct pg_facts *facts = &ha->facts;
@@ -121,8 +129,7 @@ const char *supply_why_held_back(const struct ha *ha, enum pg_action_kind kind)
         return "it may have the only copy of some commits, because a primary has lost WAL: run "
                "`" WORDS_REINIT "` to discard them";
     }
-    if (facts->record.kept_epoch != 0 && facts->record.kept_epoch == facts->record.marker_epoch &&
-        facts->data != PG_DATA_PARTIAL) {
+    if (supply_keeps_commits(ha)) {
         return facts->record.is_kept_alone
                    ? "it may have the only copy of commits that it acknowledged without a replica: "
                      "see `" CTL_NAME " lost`, copy its data directory, and then run `" WORDS_REINIT

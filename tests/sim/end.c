@@ -303,6 +303,7 @@ static void await_standby(struct world *world)
             help_us = world->now_us + HELP_EVERY_US;
         }
         end_pause(world, true);
+        sim_snapshot_rebuild_kept(world);
         world_run_to(world, world->now_us + SECOND / 4);
         for (uint32_t i = 0; i < world->node_count; i++) {
             const struct sim_node *node = &world->nodes[i];

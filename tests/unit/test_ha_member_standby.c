@@ -168,6 +168,20 @@ TEST(test_nodes_without_data_follow_outside_again_when_the_section_is_back)
     lab_until(lab, lab_all_follow_outside, 60000);
 }
 
+/* Seed 3128. */
+TEST(test_a_standby_leader_that_keeps_its_commits_takes_the_reinit_that_it_asks_for)
+{
+    struct lab_node *leader = lab_node(lab, lab_standby_leader(lab));
+    struct pg_record *record = &leader->pg.facts.record;
+
+    lab_local(lab, leader->id, HA_LOCAL_REINIT, REQUEST_ID);
+    assert_int_equal(lab_reply(lab, leader->id, REQUEST_ID)->code, 503);
+    record->kept_epoch = record->marker_epoch = 1;
+    lab_run(lab, 500);
+    lab_local(lab, leader->id, HA_LOCAL_REINIT, REQUEST_ID + 1);
+    assert_int_equal(lab_reply(lab, leader->id, REQUEST_ID + 1)->code, 200);
+}
+
 /* Seed 7002866. */
 TEST(test_a_standby_cluster_with_nothing_but_forks_gets_a_leader)
 {
