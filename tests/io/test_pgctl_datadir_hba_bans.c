@@ -252,7 +252,7 @@ TEST(test_a_ban_stays_between_its_exceptions_and_the_rules_that_it_overrides)
         {BOB_AT(1) BOB_AT(2), BOB_AT(3), BOB_AT(1), BOB_AT(4)},
         {BOB_AT(1) BOB_AT(2), CLIENTS, BOB_AT(1), CLIENTS BOB_AT(4)},
         {ALL_AT(1) BOB_AT(2), CLIENTS, BOB_AT(2), CLIENTS ALL_AT(1)},
-        {BOB_AT(1) BOB_AT(2), BOB_AT(1) CLIENTS, BOB_AT(1) BOB_AT(3), BOB_AT(1) CLIENTS},
+        {BOB_AT(1) BOB_AT(2), BOB_AT(1) CLIENTS, BOB_AT(1) BOB_AT(3), CLIENTS},
         {"include a.conf\n", CLIENTS, "include a.conf\n", CLIENTS},
   /* clang-format on */
     };
