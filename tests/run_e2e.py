@@ -96,7 +96,8 @@ def parse_options() -> argparse.Namespace:
                         help="omit the files that have passed according to that record")
     parser.add_argument("--rotate", type=int, metavar="MINUTES",
                         help="of the rotating tests, run only a slice that adds about this long")
-    parser.add_argument("--slice", metavar="PARTS", help="of those, run only these parts")
+    parser.add_argument("--slice", metavar="PARTS",
+                        help="of those, run only these parts, separated by commas")
     parser.add_argument("--workers", type=int, default=len(os.sched_getaffinity(0)) + 1,
                         help="how many files run at once; a cluster waits half of the time")
     parser.add_argument("--ignore", action="append", default=[], metavar="FILE")
@@ -109,8 +110,8 @@ def main() -> int:
     options = parse_options()
     if options.rotate is not None:
         seconds = options.rotate * 60 * options.workers
-        options.slice = " ".join(rotation.slice_of_this_tree(seconds))
-        print(f"note: to repeat this slice: make e2e SLICE='{options.slice}'", flush=True)
+        options.slice = ",".join(rotation.slice_of_this_tree(seconds))
+        print(f"note: to repeat this slice: make e2e SLICE={options.slice}", flush=True)
     selection = [] if options.slice is None else [f"--slice={options.slice}"]
     selection += ["-k", options.k] if options.k else []
 

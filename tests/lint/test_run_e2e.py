@@ -86,6 +86,15 @@ def test_skipped(): pytest.skip()
         f"subject/test_a{suffix}" for suffix in ("", "+", "+x", "+y")]
 
 
+def test_a_rotation_prints_the_slice_that_repeats_it(tree):
+    for name in "abc":
+        tree.add(name, f'@pytest.mark.rotates\ndef test_{name}(): ran("{name}")')
+    tree.durations.write_text("".join(f"subject/test_{name}+\t30\n" for name in "abc"))
+    assert tree.run("--rotate=1") == "2 passed, 0 failed, 0 skipped"
+    tree.run("--slice=" + tree.output.splitlines()[0].partition("SLICE=")[2])
+    assert tree.ran() == ["a", "a", "b", "b"]
+
+
 def test_a_timeout_is_repeated_once_and_listed(tree):
     tree.add("slow", 'def test_a():\n    if ran("slow") == 1: raise Timeout()\n')
     tree.add("stuck", 'def test_b():\n    ran("stuck")\n    raise Timeout()\n')

@@ -41,7 +41,7 @@ class Parts:
     def pytest_collection_modifyitems(self, config, items):
         durations = rotation.read_durations()
         if self.slice is not None:
-            waiting = {part for part in durations if "+" in part} - set(self.slice.split())
+            waiting = {part for part in durations if "+" in part} - set(self.slice.split(","))
             config.hook.pytest_deselected(items=[i for i in items if part_of(i) in waiting])
             items[:] = [item for item in items if part_of(item) not in waiting]
         counts = collections.Counter(item.path for item in items)
