@@ -32,6 +32,7 @@ ONE_NAME = "it looks up a few names, which the kernel has in its cache"
 
 # (file, what it calls): why that may be.
 EXCEPTIONS = {
+    ("address_uv.c", "file_exists"): NO_LEASE,
     ("alone_uv.c", "file_read"): NO_LEASE,
     ("alone_uv.c", "readlink"): NO_LEASE,
     ("children_uv.c", "proc_list_sessions"): "only for a few children",
@@ -69,7 +70,6 @@ EXCEPTIONS = {
     ("server_uv.c", "programs_miss"): ONE_NAME,
     ("settings_uv.c", "file_is_writable"): ONE_NAME,
     ("start_uv.c", "stat"): ONE_NAME,
-    ("start_uv.c", "file_exists"): NO_LEASE,
     ("stop_uv.c", "proc_each_newest"): "the lease is lost, and the kill is most urgent",
     ("store_uv.c", "file_exists"): NO_LEASE,
     ("store_uv.c", "file_make_dirs"): NO_LEASE,
