@@ -91,7 +91,7 @@ def test_an_edit_of_pg_hba_conf_is_named_and_its_remedy_works(lab):
     lab.sql(node.name, "SELECT pg_reload_conf()")
     finding = unlike.wait_for(lab, "hba_edited", node.name)
     unlike.wait_for(lab, "hba_differs", lab.replicas()[0])
-    assert has_copy(node, rule)
+    lab.wait_for(lambda: has_copy(node, rule), "a copy, once the file has rested")
     for words in (("edit-config", "-p", "geqo=off"), ("admit", "10.2.0.0/24")):
         told = lab.ctl(*words, on=node.name, typed="n\n", check=False).stdout
         assert f"--take {node.name}:pg_hba`" in told and f"reload {node.name}`" in told

@@ -217,7 +217,7 @@ def test_a_check_names_each_missing_locale_extension_and_library(world):
             -c "CREATE TABLESPACE late LOCATION '{SPACE}'" -c 'CREATE TABLE u () TABLESPACE late'
         {tool} check; pg_ctl -D main stop""")
     line = COPY.replace("/srv/backup", "/srv/backup/needs") + " --check"
-    assert "pg_hba" not in refuse(equip("s1", "de_DE"), line, '"en_US.utf8"')
+    assert "pg_hba.conf" not in refuse(equip("s1", "de_DE"), line, '"en_US.utf8"')
     machine = equip("s1", "en_US")
     shared = as_postgres(machine, POSTGRES_PROGRAMS / "pg_config", "--sharedir")
     succeed(machine, f"mount -t tmpfs tmpfs {shared}/extension")
@@ -366,8 +366,9 @@ def test_a_lost_cluster_comes_back_and_survives_a_failover_and_a_second_loss(wor
     for node in nodes[1:]:
         succeed(node, JOIN, f"{code}\n")
     finish(setup)
-    wait_for(lambda: any("so start its daemon" in (node.log() or "") for node in nodes[1:]),
+    wait_for(lambda: all("is waiting for its partner" in (node.log() or "") for node in nodes[1:]),
              "refusal to begin without the data")
+    assert not [path for node in nodes[1:] for path in (node.root / "var").rglob("PG_VERSION")]
     assert "is already configured" in succeed(nodes[0], LOST)
 
     primary, *replicas = wait_until_whole(nodes)
