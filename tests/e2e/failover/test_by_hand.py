@@ -15,7 +15,8 @@ IS_BARE = True
 
 DCS = {
     "ignore_slots": [{"name": "kept", "type": "logical", "database": "postgres"}],
-    "postgresql": {"parameters": {"wal_level": "logical"}},
+    # Without the feedback, no slot is copied.
+    "postgresql": {"parameters": {"wal_level": "logical", "hot_standby_feedback": "off"}},
 }
 
 

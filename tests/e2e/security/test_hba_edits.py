@@ -212,7 +212,7 @@ def test_a_mistake_that_only_the_server_finds_prevents_no_start(lab):
 
 @pytest.mark.rotates
 def test_a_file_that_is_replaced_whole_is_an_edit_and_its_mistake_blocks_no_reload(lab):
-    name = lab.replicas()[0]
+    name = lab.replicas()[1]  # After its failed starts above, the first one is restarted once more.
     rules = lab.rest(name, "/config")[1]["postgresql"]["pg_hba"]
     hba(lab, name).write_text("\n".join((REJECT, *rules, "host all guest all ldap")))
 

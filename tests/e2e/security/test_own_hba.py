@@ -51,6 +51,7 @@ def test_a_reject_on_the_primary_survives_a_switchover_and_so_does_its_removal(l
         await_all(lab, "banned", "rejects")
         assert answer(lab, new, "report") == "password"
 
+        os.utime(hba(lab, old), (0, 0))  # Its edit may be less than 2 s old.
         delete_line(lab, new, REJECT)
         switch_to(lab, old)
         assert answer(lab, old, "banned") == "password"
