@@ -92,6 +92,23 @@ static bool lose(struct sim_node *primary)
     return somebody_promotes(world);
 }
 
+/* A node that gave way, and whose files did not tell where its WAL ends, may have more than any
+ * other. Its replay hangs again before it can tell, so only an operator can choose. */
+static bool some_end_is_unknown(const struct sim_node *primary)
+{
+    const struct world *world = primary->world;
+
+    for (uint32_t i = 0; i < world->node_count; i++) {
+        const struct ha *ha = world->nodes[i].ha;
+
+        if (is_replica(&world->nodes[i], primary) && sim_is_awake(&world->nodes[i]) &&
+            ha->stopped.epoch == ha->cluster.last.epoch && !ha->stopped.end_final) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void await_return(struct sim_node *primary, uint64_t ttl_ms)
 {
     struct world *world = primary->world;
@@ -101,7 +118,7 @@ static void await_return(struct sim_node *primary, uint64_t ttl_ms)
         world_run_one(world, end_us);
     }
     CHECK(
-        primary, primary->pg.server == PG_MODEL_WRITABLE,
+        primary, primary->pg.server == PG_MODEL_WRITABLE || some_end_is_unknown(primary),
         "HUNG REPLAY: it is back with all WAL, and a promotion that hangs does not give way");
     coverage->cases[SIM_CASE_HUNG_REPLAY]++;
 }
